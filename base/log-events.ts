@@ -151,7 +151,7 @@ export const logEvents = {
     'declaration-refused':
       'The changed node.yaml cannot be used because of `reason`. The node keeps its last list of members.',
     'majority-lost':
-      'This leader hears no majority. It is unready, and its open sessions wait for up to 15 seconds.',
+      'This leader has lost contact with the majority. It is unready, and its open sessions wait for up to 15 seconds.',
     'member-step-failed':
       'A step towards the declared members was not confirmed. The leader plans again after its next poll.',
     'vote-not-suspended':
@@ -211,7 +211,7 @@ export const logEvents = {
     'replay-note-lost':
       'The node could not read its record of which transactions the last rebuild replayed.',
     'replication-restarted':
-      'Replication had stopped for `reason`, and the node sets it up anew. MySQL keeps running.',
+      'Replication had stopped for `reason`, and the node sets it up again. MySQL keeps running.',
     'reseed-wanted':
       'Verification found that this replica differs from the primary. It will be rebuilt from a copy of the primary.',
     'role-task-failed': "A step in starting, promoting or demoting this node's MySQL failed.",
@@ -324,7 +324,8 @@ export const logEvents = {
     'bootstrap-accepted':
       '`binraft bootstrap` has asked this node to create a cluster of `members`, empty or from `backup`.',
     'bootstrap-restoring': 'A `message` of the restore for `binraft bootstrap --from`.',
-    'majority-regained': 'This leader hears a majority again, and its sessions continue.',
+    'majority-regained':
+      'This leader is in contact with a majority again, and its sessions continue.',
     'member-step':
       'The leader takes a `step` towards the declared members: `add`, `remove`, `suspend`, `resume` or `hand-over`.',
     'members-awaited':

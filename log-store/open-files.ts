@@ -153,7 +153,7 @@ async function readLog(
 async function makeMarker(path: string, state: StoredState): Promise<DurableMarker> {
   const { sequence, hardState, lastIndex } = state;
   if (sequence > 0) {
-    const reason = `${path} is gone, nothing tells what was reported durable`;
+    const reason = `${path} is missing, so it is unknown which writes were reported durable`;
     throw logStoreCorrupt({ index: null, reason });
   }
   const marker = await DurableMarker.create(path, { sequence, term: hardState.term, lastIndex });
@@ -191,7 +191,7 @@ async function createIfEmpty(engine: Engine, options: OpenFilesOptions): Promise
 }
 
 async function readIdentity(engine: Engine, options: OpenFilesOptions): Promise<Identity> {
-  const name = 'the record of whose it is';
+  const name = 'the record of its owner';
   const identity = await readValue(engine, identityKey, { decode: decodeIdentity, name });
   const { directory, clusterId, nodeId } = options;
   if (!isKnownFormat(identity.formatVersion)) {

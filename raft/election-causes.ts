@@ -173,7 +173,7 @@ export class ElectionCauses {
       logger.info('leadership-ended', { ...ended, reason, isRequested });
       return;
     }
-    const what = isTermOver ? 'the others held an election' : 'it heard no majority';
+    const what = isTermOver ? 'the others held an election' : 'it lost contact with the majority';
     const why =
       stalledMs > 0
         ? `its process had not run for ${stalledMs} ms`

@@ -169,7 +169,7 @@ export class Adoption {
   async #found(result: AdoptionResult): Promise<AdoptionResult> {
     const { config, host, terminal } = this.#parts;
     if (isClaimed(config.dataDirectory)) return result;
-    terminal.line('… founding the cluster');
+    terminal.line('… creating the cluster');
     await refuseSecondFounding(config);
     this.#parts.configure();
     const { mysqlVersion } = this.#state;

@@ -100,7 +100,7 @@ async function checkBinlog(
   else if ((await readFile(logPath, 'utf8')).includes(foundPrepared))
     findings.refuse(
       `file ${origin.position.file}`,
-      `it decides the commits that were under way in the backup, but is missing, cut off or encrypted; copy it from the source, or ${elsewhere}. If it is encrypted, start a MySQL with the keyring on the backup, and shut it down cleanly`,
+      `it is needed to recover the transactions that were committing during the backup, but is missing, cut off or encrypted; copy it from the source, or ${elsewhere}. If it is encrypted, start a MySQL with the keyring on the backup, and shut it down cleanly`,
     );
 }
 

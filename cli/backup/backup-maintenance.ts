@@ -143,20 +143,20 @@ export class BackupMaintenance {
     const snapshot = await this.#choose(node, ({ index }) => index >= node.firstIndex - 1);
     if (snapshot === undefined)
       throw new NoSnapshotError(
-        `the log of ${node.id} begins at ${node.firstIndex}, and it has no sound snapshot`,
+        `the log of ${node.id} begins at ${node.firstIndex}, and it has no usable snapshot`,
       );
     const copy = await openNodeCopy(node, snapshot, { ...this.#shell, signal });
     if (!writer.ledger.committed.isSubsetOf(recordOf(copy.manifest).committed))
       throw new BackupError(
         'BACKUP_FOREIGN',
-        `${store.location} has transactions that this cluster has not: give another place`,
+        `${store.location} has transactions that this cluster does not have: give another location`,
       );
     this.#resumedAt = snapshot.index;
     await this.#copy(node, copy, signal);
     await writer.skipToSnapshot(copy.manifest);
     if (segments.length > 0)
       this.#shell.terminal.line(
-        `The log was compacted meanwhile: no moment between ${endOf(segments.at(-1) ?? null)} and ${snapshot.takenAt} can be restored.`,
+        `The log was compacted meanwhile: no time between ${endOf(segments.at(-1) ?? null)} and ${snapshot.takenAt} can be restored.`,
       );
   }
 

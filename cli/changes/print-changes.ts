@@ -72,7 +72,7 @@ async function printBatches(
     }
   } finally {
     if (printed !== null && file !== null) await file.save(printed);
-    else if (printed !== null) notices.line(`To go on from here, give --after ${printed}`);
+    else if (printed !== null) notices.line(`To continue from here, give --after ${printed}`);
   }
 }
 

@@ -122,7 +122,7 @@ export async function restoreFounder(
   if ((await restored.ended).status !== 0)
     throw new BackupError(
       'RESTORE_INCOMPLETE',
-      'MySQL did not stop in order; the same command goes on',
+      'MySQL did not shut down cleanly; run the same command again to continue',
     );
 
   for (const file of configFiles) addOptionsTo(file, mergedOptions(source.options));

@@ -43,7 +43,7 @@ export async function refuseMixedHistories(nodes: readonly SurvivingNode[]): Pro
   if (first === undefined || foreign === undefined) return;
   throw new BackupError(
     'RESTORE_REFUSED',
-    `${first.directory} and ${foreign.directory} hold different clusters that were founded under one cluster id: give the directories of only one of them`,
+    `${first.directory} and ${foreign.directory} hold different clusters that were created with the same cluster id: give the directories of only one of them`,
   );
 }
 

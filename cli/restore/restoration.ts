@@ -90,11 +90,11 @@ export async function backupSource(
   const { store, identity, segments } = backup;
   const starts = startsFor(last, segments, identity);
   if (starts.length === 0 && oldestStartFor(last, identity.suspicions) > 0) {
-    const message = `that moment follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/check.md)`;
+    const message = `that restore point follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/check.md)`;
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
   }
   if (starts.length === 0) {
-    const message = `no snapshot and log of the backup lead to that moment: \`${asTyped('binraft backup verify')}\` says which they do`;
+    const message = `no snapshot and log of the backup lead to that restore point: \`${asTyped('binraft backup verify')}\` lists the times that they cover`;
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
   }
   const settings = settingsAt(identity.serverSettings, last);

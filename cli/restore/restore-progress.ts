@@ -55,10 +55,10 @@ export class RestoreProgress implements Disposable {
     const { server, clock, signal } = this.#parts;
     for (;;) {
       if (signal.aborted || this.#isOver)
-        throw incomplete('it was stopped; the same command goes on');
+        throw incomplete('it was stopped; run the same command again to continue');
       this.#deadline.observe(server.progress ?? null);
       if (this.#deadline.hasPassed)
-        throw incomplete(`it has made ${stallText}; the same command goes on`);
+        throw incomplete(`it has made ${stallText}; run the same command again to continue`);
       try {
         return await question();
       } catch (thrown) {

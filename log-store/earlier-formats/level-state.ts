@@ -46,7 +46,7 @@ async function readSnapshot(engine: Engine, state: StoredState): Promise<StoredS
   const isFound = bytes === undefined || snapshot !== null;
   const last = snapshot?.meta.last.index ?? 0;
   if (isFound && last + 1 === state.firstIndex) return snapshot;
-  const reason = `the log begins at ${state.firstIndex}, and what it begins behind is ${isFound ? `entry ${last}` : 'damaged'}`;
+  const reason = `the log begins at ${state.firstIndex}, and the entry before that is ${isFound ? `entry ${last}` : 'damaged'}`;
   throw logStoreCorrupt({ index: null, reason });
 }
 

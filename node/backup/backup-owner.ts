@@ -80,6 +80,6 @@ async function checkCluster({ identity }: FoundIdentity, claim: BackupClaim): Pr
     const backedUp = GtidSet.parse((await openBackup(store)).segments.at(-1)?.committed ?? '');
     if (backedUp.isEmpty || !backedUp.intersect(GtidSet.parse(executed)).isEmpty) return;
   }
-  const message = `${store.location} has the backup of cluster ${identity.clusterId || 'unknown'}, this one is ${clusterId}: give another place`;
+  const message = `${store.location} has the backup of cluster ${identity.clusterId || 'unknown'}, this one is ${clusterId}: give another location`;
   throw new BackupError('BACKUP_FOREIGN', message);
 }

@@ -45,7 +45,7 @@ export function claimDataDirectory(directory: string, identity: DataIdentity): v
   if (existsSync(dataPath(directory, 'restoring')))
     throw new FatalError(
       'DATA_FOREIGN',
-      `a restore into ${directory} is not done: type its command again`,
+      `a restore into ${directory} is not finished: run its command again`,
     );
   checkWritable(directory);
   checkSpace(directory);

@@ -279,7 +279,7 @@ function buildTransport(
 
 export async function requireTls(transport: NodeTransport): Promise<RequireTlsReport> {
   const report = await transport.requireTls?.();
-  return report ?? { outcome: 'refused', reason: 'this node speaks no TLS' };
+  return report ?? { outcome: 'refused', reason: 'this node does not use TLS' };
 }
 
 /**

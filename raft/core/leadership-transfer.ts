@@ -128,7 +128,7 @@ export function rankOf({ ranks }: RaftState, id: NodeId): number {
 
 function refusalOf(state: RaftState, leader: LeaderState, target: NodeId | null): string | null {
   if (leader.transfer !== null) return `a transfer to ${leader.transfer.target} is under way`;
-  if (target === null) return 'no other voter was heard lately';
+  if (target === null) return 'no other voter has responded recently';
   if (target === state.config.self) return `${target} leads already`;
   const progress = leader.followers.get(target);
   if (progress === undefined || !mayLead(state, target)) {
@@ -137,7 +137,7 @@ function refusalOf(state: RaftState, leader: LeaderState, target: NodeId | null)
   const isNew = progress.respondedAtTick === null;
   const mayStillAnswer = isNew && state.tick - leader.sinceTick < state.config.electionTicksMin;
   if (mayStillAnswer || isRecentlyActive(state, leader, target)) return null;
-  return `${target} was not heard for an election timeout`;
+  return `${target} has not responded for an election timeout`;
 }
 
 /** A successor must be a voter, and not a witness, in the incoming configuration. */

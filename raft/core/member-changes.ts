@@ -41,7 +41,7 @@ export function applyChanges(
         ? members.filter((member) => member.id !== id)
         : members.map((member) => (member.id === id ? updated(member, change.member) : member));
   }
-  if (isSame(before, members)) return refused('nothing-changes', 'the configuration is so already');
+  if (isSame(before, members)) return refused('nothing-changes', 'the membership would not change');
   return { kind: 'members', members };
 }
 

@@ -125,7 +125,7 @@ function refusalNow(state: RaftState): Refusal | null {
     return { reason: 'not-ready', detail: 'no entry of this term is committed yet' };
   }
   if (isChanging(state) || leader.waitingChange !== null) {
-    return { reason: 'change-in-progress', detail: 'the change before has not ended' };
+    return { reason: 'change-in-progress', detail: 'the previous change has not finished' };
   }
   return null;
 }
@@ -135,7 +135,7 @@ function beginChange(state: RaftState, request: ChangeRequest): Refusal | null {
   const { leader } = state;
   assert(leader !== null, 'who does not lead was refused before');
   if (changes.length > memberChangesMax) {
-    const detail = `${changes.length} changes, ${memberChangesMax} at once are the most`;
+    const detail = `${changes.length} changes, but at most ${memberChangesMax} are allowed at once`;
     return { reason: 'unusable', detail };
   }
   const before = state.memberships.current.membership.incoming;
@@ -193,7 +193,10 @@ function quorumRefusal(
     return { reason: 'not-caught-up', detail };
   }
   if (isQuorumActive(state, leader, members)) return null;
-  return { reason: 'no-quorum-heard', detail: 'no majority of the new voters was heard lately' };
+  return {
+    reason: 'no-quorum-heard',
+    detail: 'no majority of the new voters has responded recently',
+  };
 }
 
 /** Whether a majority of the voters among `members` has responded recently. */

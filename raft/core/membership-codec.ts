@@ -108,7 +108,8 @@ function readMembers(
   version: { readonly hasDisks: boolean },
 ): readonly Member[] {
   const count = reader.u8();
-  if (count > membersMax) throw new BytesError(`${count} members, ${membersMax} are the most`);
+  if (count > membersMax)
+    throw new BytesError(`${count} members, but at most ${membersMax} are allowed`);
   return Array.from({ length: count }, () => {
     const member = readMember(reader);
     const disk = version.hasDisks ? readDisk(reader) : null;

@@ -112,7 +112,8 @@ export function membershipFault({ incoming, outgoing }: Membership): string | nu
 }
 
 function configurationFault(members: readonly Member[]): string | null {
-  if (members.length > membersMax) return `${members.length} members, ${membersMax} are the most`;
+  if (members.length > membersMax)
+    return `${members.length} members, but at most ${membersMax} are allowed`;
   const twice = members.find((member, position) =>
     members.some(({ id }, other) => id === member.id && other < position),
   );

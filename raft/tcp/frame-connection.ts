@@ -108,7 +108,7 @@ export class FrameConnection {
     this.#stopTimer = this.#options.clock.every(intervalMs, () => {
       this.#silentIntervals = this.#hasReceived ? 0 : this.#silentIntervals + 1;
       if (this.#silentIntervals * intervalMs >= silenceMsMax) {
-        this.destroy('the peer is not heard');
+        this.destroy('the peer does not respond');
         return;
       }
       if (inReply ? this.#isReplyDue : !this.#hasWritten) this.#ping();

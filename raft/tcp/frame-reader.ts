@@ -74,7 +74,7 @@ export class FrameReader {
     while (bytes.length - offset >= frameHeaderBytes) {
       const length = lengthAt(bytes, offset);
       if (length > this.contentBytesMax) {
-        return `a frame of ${length} bytes, where ${this.contentBytesMax} are the most`;
+        return `a frame of ${length} bytes, but at most ${this.contentBytesMax} are allowed`;
       }
       const begin = offset + frameHeaderBytes;
       const end = begin + length;

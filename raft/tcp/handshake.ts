@@ -108,7 +108,7 @@ function validateFields(
     return refused('cluster-id', `${clusterId} called ${here.clusterId}: check the addresses`);
   }
   if (channel.kind === 'plain' && !channel.isAllowed) {
-    return refused('no-tls', 'install this release there: nodes speak TLS alone');
+    return refused('no-tls', 'install this release there: nodes accept only TLS');
   }
   if (tuple.text() !== here.fingerprint) {
     return refused('config-fingerprint', 'make the cluster settings equal on all nodes');

@@ -168,7 +168,7 @@ export class InboundServer {
   #take(accepted: Accepted, kind: number, content: Uint8Array): void {
     const { caller, connection, channel } = accepted;
     if (caller.kind === 'peer' && channel.kind === 'plain' && !this.#arePlainLinksAllowed) {
-      connection.refuse('no-tls: nodes speak TLS alone');
+      connection.refuse('no-tls: nodes accept only TLS');
     } else if (caller.kind === 'peer' && kind === FrameKind.messages) {
       this.#receive(caller, accepted, content);
     } else if (caller.kind === 'unknown' && kind === FrameKind.hello) {
@@ -222,7 +222,7 @@ export class InboundServer {
     if (verdict.kind === 'accepted') {
       try {
         if (channel.kind === 'tls') await security?.plainLinks.refuse();
-        else verdict = { kind: 'refused', reason: 'no-tls', detail: 'who orders speaks TLS' };
+        else verdict = { kind: 'refused', reason: 'no-tls', detail: 'this request needs TLS' };
       } catch (thrown) {
         verdict = { kind: 'refused', reason: 'not-kept', detail: messageOf(thrown) };
       }

@@ -55,7 +55,7 @@ const systemCode = /^E[A-Z]+$/;
 export function handshakeFault(thrown: unknown): LinkFault | null {
   const code = codeOf(thrown);
   if (foundNoTls(thrown)) {
-    return { reason: 'no-tls', detail: 'install this release there: nodes speak TLS alone' };
+    return { reason: 'no-tls', detail: 'install this release there: nodes accept only TLS' };
   }
   if (code !== undefined && systemCode.test(code)) return null;
   const detail =

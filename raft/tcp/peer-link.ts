@@ -100,7 +100,7 @@ export class PeerLink {
 
   /** The message is dropped if the link is down or its queue is full. */
   send(message: Message): void {
-    if (this.#isOutdated()) this.#stream?.close('nodes speak TLS alone');
+    if (this.#isOutdated()) this.#stream?.close('nodes accept only TLS');
     else this.#queue?.push(message);
     if (!this.#closing.signal.aborted) this.#outages.sent();
   }

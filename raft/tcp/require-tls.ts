@@ -20,7 +20,7 @@ export function tooEarly(members: readonly PeerLinkStatus[]): string | null {
   const reasons = members.flatMap(({ id, channel, lastRefusal }) => {
     if (channel === 'tls') return [];
     if (channel === 'plain') {
-      return [`${id} speaks no TLS: install this release there, with the same cluster secret`];
+      return [`${id} does not use TLS: install this release there, with the same cluster secret`];
     }
     return [`${id} is not connected${lastRefusal === null ? '' : `, ${lastRefusal}`}`];
   });

@@ -172,7 +172,7 @@ export class TcpTransport implements Transport {
 
   async #requestTls(to: NodeId, security: LinkSecurity): Promise<string | null> {
     const address = this.#links?.addressOf(to) ?? null;
-    if (address === null) return `nobody knows where ${to} is`;
+    if (address === null) return `the address of ${to} is unknown`;
     const { clock } = this.#options;
     const { handshakeTimeoutMs } = this.#limits;
     const waiting = new AbortController();

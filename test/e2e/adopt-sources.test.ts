@@ -21,7 +21,7 @@ import { StockMySql } from '../support/stock-mysql.ts';
 const basePort = basePortOf('cutover') + 80;
 const place = new Workplace();
 const into = place.path('cluster');
-const laterSteps = ['starting MySQL', 'converting', 'recording', 'founding'];
+const laterSteps = ['starting MySQL', 'converting', 'recording', 'creating the cluster'];
 let source: StockMySql;
 let from: string;
 

@@ -79,7 +79,7 @@ test('a follower with a full disk reports it, serves reads, and resumes with its
   const [stale] = await reader.query('SELECT COUNT(*) AS n FROM shop.large');
   rmSync(filler);
 
-  expect(mysql.complaints.join()).toContain('The disk is full: free some room');
+  expect(mysql.complaints.join()).toContain('The disk is full: free some space');
   expect(mysql.standstill).toMatchObject({ kind: 'passing', isReplayed: false });
   expect(stale).toEqual([{ n: 60 }]);
   await expectEqualNodes();

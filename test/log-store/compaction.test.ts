@@ -124,7 +124,7 @@ test.each([
 
   expect(await rejection(opening)).toMatchObject({
     code: 'LOG_STORE_CORRUPT',
-    message: expect.stringMatching(/begins at 2601, and what it begins behind is/),
+    message: expect.stringMatching(/begins at 2601, and the entry before that is/),
   });
 });
 

@@ -75,8 +75,12 @@ test.each([
 test.each([
   ['the state is missing', (db: Raw) => db.del(stateKey), /state is missing/],
   ['the state is damaged', (db: Raw) => changeKey(db, stateKey), /state is damaged/],
-  ['the identity is missing', (db: Raw) => db.del(identityKey), /whose it is is missing/],
-  ['the identity is damaged', (db: Raw) => changeKey(db, identityKey), /whose it is is damaged/],
+  ['the identity is missing', (db: Raw) => db.del(identityKey), /record of its owner is missing/],
+  [
+    'the identity is damaged',
+    (db: Raw) => changeKey(db, identityKey),
+    /record of its owner is damaged/,
+  ],
   ['a term is damaged', (db: Raw) => changeKey(db, termRunKey(logIndex(6))), /term is damaged/],
   ['a term is missing', (db: Raw) => db.del(termRunKey(logIndex(6))), /log entry 6 .*term 2/],
   ['the first term is missing', (db: Raw) => db.del(termRunKey(logIndex(1))), /entry 1 .*no term/],

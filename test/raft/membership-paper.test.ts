@@ -591,7 +591,7 @@ test('a request of more changes than could ever be needed is refused', () => {
   );
 
   expect(node.takeEffectsOf('membership-change-ended')).toMatchObject([
-    { end: { reason: 'unusable', detail: '65 changes, 64 at once are the most' } },
+    { end: { reason: 'unusable', detail: '65 changes, but at most 64 are allowed at once' } },
   ]);
 });
 

@@ -353,7 +353,7 @@ export function compareFaultOf(thrown: unknown): unknown {
   if (!(thrown instanceof MySqlServerError)) return thrown;
   const number = thrown.serverErrorNumber;
   if (number === ErrorNumber.queryInterrupted) {
-    const message = 'somebody waits for a table, and is let in front';
+    const message = 'another session waits for a table, and goes first';
     return new CompareError('moment', message, { cause: thrown });
   }
   const isTransient =

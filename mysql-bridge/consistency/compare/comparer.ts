@@ -209,7 +209,7 @@ export class Comparer {
         this.#end();
         return {};
       default:
-        throw new CompareError('unreachable', `${this.#parts.node} does not know that question`);
+        throw new CompareError('unreachable', `${this.#parts.node} does not support that request`);
     }
   }
 
@@ -313,7 +313,10 @@ export class Comparer {
       }
       await clock.delay(ackPauseMs);
     }
-    throw new CompareError('moment', `${this.#parts.node} had no moment without a commit`);
+    throw new CompareError(
+      'moment',
+      `${this.#parts.node} found no pause between commits to begin the comparison`,
+    );
   }
 
   /**
@@ -364,7 +367,11 @@ export class Comparer {
       const before = await session.executed();
       await session.openView(rowFormat);
       const isThere = before.equals(wanted) && (await session.executed()).equals(wanted);
-      if (!isThere) throw new CompareError('moment', `${node} went on before its view was open`);
+      if (!isThere)
+        throw new CompareError(
+          'moment',
+          `${node} applied further transactions before the comparison could begin`,
+        );
       if (isPinned && this.#current?.session === session) feed.pin();
       return {};
     } finally {
@@ -383,7 +390,8 @@ export class Comparer {
 
   async #rebuild(names: readonly string[]): Promise<Record<string, never>> {
     const { node } = this.#parts;
-    if (this.#role() !== 'replica') throw new CompareError('moment', `${node} is primary by now`);
+    if (this.#role() !== 'replica')
+      throw new CompareError('moment', `${node} is no longer a replica`);
     await this.#parts.onOutvoted(names);
     this.#end();
     return {};

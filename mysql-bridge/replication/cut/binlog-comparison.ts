@@ -58,7 +58,7 @@ export class BinlogComparison {
   async #differenceOf({ gtid, start, end }: ScannedTransaction): Promise<string | null> {
     const logged = await this.#logged.find(gtid);
     if (logged.kind === 'compacted') return null;
-    if (logged.kind === 'out-of-order') return 'stands at another place of the log than here';
+    if (logged.kind === 'out-of-order') return 'is at another position in the log';
     let at = Number(start);
     for await (const chunk of logged.events) {
       if (at + chunk.length > Number(end)) return isSomethingElse;

@@ -364,7 +364,11 @@ export class BinlogIntake implements Intake {
       this.#endLeadership();
       // Raft may remain the leader, as after an aborted transfer. Without this report, the commits
       // would then wait forever.
-      this.#onLost(`cannot propose: ${outcome.reason}`);
+      const cause =
+        outcome.reason === 'RAFT_TRANSFERRING'
+          ? 'a switchover is in progress'
+          : 'this node is no longer the leader';
+      this.#onLost(`a transaction could not be added to the Raft log, because ${cause}`);
       return;
     }
     const isFull = mode.outbox.bytes > outboxBytesMax;
@@ -406,6 +410,6 @@ export class BinlogIntake implements Intake {
   #lose(reason: string): void {
     if (this.#isClosed) return;
     this.close();
-    this.#onLost(reason);
+    this.#onLost(`the binlog stream from MySQL ended: ${reason}`);
   }
 }

@@ -48,7 +48,7 @@ function remedyText(stop: ReplicationStop, repair: Repair): string {
 function shortageText({ kind }: ReplicationStop, lacks: string): string {
   const advice =
     lacks === diskSpace
-      ? 'The disk is full: free some room, and it tries again'
+      ? 'The disk is full: free some space, and it tries again'
       : `It waits for ${lacks}, and keeps retrying`;
   if (kind === 'passing') return advice;
   return `It is stuck, because its retries meet the same error. ${keeps}. ${advice}. If you cannot remove the cause, ${reseedCommand}`;

@@ -220,9 +220,7 @@ export class RoleTasks {
   async #attachIntake(executed: GtidSet): Promise<void> {
     const intake = this.#parts.createIntake();
     this.#server.attaching(intake);
-    intake.onLost((reason) =>
-      this.#events.report({ kind: 'unsafe', reason: `dump lost: ${reason}` }),
-    );
+    intake.onLost((reason) => this.#events.report({ kind: 'unsafe', reason }));
     intake.onErrant((gtid) => void this.#onErrantWrite(gtid));
     intake.onReused((gtid) => this.feedTrust(classifyReused(formatGtid(gtid))));
     await intake.attach(executed);
@@ -359,7 +357,10 @@ export class RoleTasks {
     await this.#untilNoTransfer(signal);
     signal.throwIfAborted();
     if (!intake.beginProposing(term)) {
-      throw new RoleTaskError('MYSQL_FENCED', 'its server wrote, or the dump was lost, first');
+      throw new RoleTaskError(
+        'MYSQL_FENCED',
+        'its MySQL wrote a transaction, or its binlog stream was interrupted, before the promotion',
+      );
     }
     await admin.setWritable(true, { timeoutMs: writableTimeoutMs });
     if (!signal.aborted) await this.#eventManager?.start();

@@ -64,7 +64,7 @@ export async function repairAccounts(options: {
     ];
     const result = await runProgram(command, { timeoutMs: stallMs, progressClock: options.clock });
     if (result.status === 0) return;
-    const message = `the accounts of this node could not be made again: ${failureOf(result)}`;
+    const message = `the accounts of this node could not be recreated: ${failureOf(result)}`;
     throw new MySqlServerError('MYSQL_START_FAILED', message);
   } finally {
     await rm(script, { force: true });

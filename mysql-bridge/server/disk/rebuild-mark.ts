@@ -91,7 +91,7 @@ async function readMark(path: string): Promise<RebuildMark | null> {
   } catch (thrown) {
     const code = codeOf(thrown);
     if (code === 'ENOENT' || code === 'ENOTDIR') return null;
-    const reason = `the mark ${path} cannot be read, and condemns all the same: ${messageOf(thrown)}`;
+    const reason = `${path} cannot be read, but still marks the data for rebuild: ${messageOf(thrown)}`;
     return { reason, gtids: '', atMs };
   }
 }

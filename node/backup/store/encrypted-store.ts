@@ -34,7 +34,7 @@ export async function withEncryption(
   if (found.length === 0 && (await store.list()).length > 0)
     throw new BackupError(
       'BACKUP_KEY',
-      `${location} is not encrypted (it has no ${saltName}): leave --key-file out, or give a new place`,
+      `${location} is not encrypted (it has no ${saltName}): leave --key-file out, or give a new location`,
     );
   const opened = found.length === 0 ? newKey(secret) : keyOf(found, secret);
   if (opened === null)

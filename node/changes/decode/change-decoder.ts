@@ -254,7 +254,7 @@ export class ChangeDecoder {
     const past = cursorText(this.seen.union(GtidSet.of(id)));
     return new ChangesError(
       thrown instanceof ChangesError ? thrown.code : 'CHANGES_NOT_DECODABLE',
-      `transaction ${gtid}: ${thrown.message}. To skip this transaction, go on after the cursor ${past}`,
+      `transaction ${gtid}: ${thrown.message}. To skip this transaction, continue after the cursor ${past}`,
       thrown,
     );
   }

@@ -27,7 +27,7 @@ export function otherHistoryProblem(view: ClusterView): Problem[] {
   const reached = view.reached.map(({ node }) => node);
   const side = prevailingSide(view);
   const [nodes, rest] = side === 'others' ? [reached, others] : [others, reached];
-  const finding = `its data directory holds another cluster than that of ${rest.join(' and ')}, which was founded under the same cluster id`;
+  const finding = `its data directory holds another cluster than that of ${rest.join(' and ')}, which was created with the same cluster id`;
   if (side !== 'undecided') {
     const text = `it does not belong to this cluster, and counts for nothing: ${finding}`;
     return [problemOf({ code: 'other-history', nodes, text })];

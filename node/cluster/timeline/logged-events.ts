@@ -44,8 +44,10 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
   'leadership-ended': leadershipEnded,
   'leadership-lost': ({ reason }, { self }) =>
     warn('election', `${self} lost leadership: ${reason}`),
-  'majority-lost': (_, { self }) => warn('election', `${self} hears no majority, and waits for it`),
-  'majority-regained': (_, { self }) => info('election', `${self} hears a majority again`),
+  'majority-lost': (_, { self }) =>
+    warn('election', `${self} has lost contact with the majority, and waits for it`),
+  'majority-regained': (_, { self }) =>
+    info('election', `${self} is in contact with a majority again`),
   abdicating: ({ reason }, { self }) => warn('election', `${self} gives up leadership: ${reason}`),
   role: mysqlRoleChanged,
   'transfer-before-stop': (fields, { self }) => switchover(fields, `${self} is stopping`),

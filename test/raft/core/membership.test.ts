@@ -103,7 +103,7 @@ test('an invalid configuration is refused with the reason', () => {
     faultOf(
       Array.from({ length: membersMax + 1 }, (_, position) => voterMember(nodeId(`n${position}`))),
     ),
-  ).toBe(`${membersMax + 1} members, ${membersMax} are the most`);
+  ).toBe(`${membersMax + 1} members, but at most ${membersMax} are allowed`);
   expect(faultOf([voterMember(n1), witness('n2'), learner('n3', 'voter')])).toBeNull();
 });
 

@@ -96,7 +96,7 @@ test('a peer that is silent for three intervals is disconnected', async () => {
   expect(pair.connection.isOver).toBe(false);
   pair.clock.fire();
 
-  expect(await pair.ended).toBe('the peer is not heard');
+  expect(await pair.ended).toBe('the peer does not respond');
   expect(pair.clock.timers).toBe(0);
 });
 

@@ -49,7 +49,7 @@ test('a header with too large a length is refused before its content arrives (S1
   const fault = reader.push(concatBytes([whole, tooLarge]), (kind) => taken.push(kind));
 
   expect(taken).toEqual([FrameKind.ping]);
-  expect(fault).toBe('a frame of 11 bytes, where 10 are the most');
+  expect(fault).toBe('a frame of 11 bytes, but at most 10 are allowed');
 });
 
 test('a length above two gigabytes is read as unsigned', () => {

@@ -220,7 +220,7 @@ test('one request makes all members require TLS, and is refused while one of the
 
   expect(await one.transport.requireTls()).toEqual({
     outcome: 'refused',
-    reason: 'n3 speaks no TLS: install this release there, with the same cluster secret',
+    reason: 'n3 does not use TLS: install this release there, with the same cluster secret',
   });
   await old.transport.close();
   await until(() => one.transport.peers.some(({ isConnected }) => !isConnected));

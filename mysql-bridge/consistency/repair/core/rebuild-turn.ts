@@ -65,7 +65,7 @@ export function rebuildTurn(request: RebuildRequest): RebuildTurn {
   if (!isRunning) {
     const silent = awaited.find(({ server }) => server === null);
     if (silent === undefined) return { kind: 'go' };
-    return wait(`${silent.id} does not answer, and may be under way with the same`);
+    return wait(`${silent.id} does not answer, and may be rebuilding too`);
   }
   const alike = others.find(
     ({ server }) =>

@@ -19,7 +19,7 @@ export interface ApplierFailure {
 }
 
 /** The value of `lacks` for a full disk, where a retry is pointless until space is freed. */
-export const diskSpace = 'room on its disk';
+export const diskSpace = 'free disk space';
 const memory = 'memory';
 
 /**
@@ -76,7 +76,7 @@ const transientErrors: readonly (readonly [lacks: string, numbers: readonly numb
     'a free connection',
     [ErrorNumber.conCount, ErrorNumber.tooManyUserConnections, ErrorNumber.tooManyConcurrentTrxs],
   ],
-  ['a quieter moment', [ErrorNumber.innodbOnlineLogTooBig]],
+  ['fewer concurrent writes', [ErrorNumber.innodbOnlineLogTooBig]],
   // Somebody ended the worker.
   [
     'another try',

@@ -260,7 +260,7 @@ export class RoleMachine {
         this.#errant = null;
         this.#mark = 'none';
         this.#emit({ kind: 'set-electable', isElectable: true });
-        this.#enter({ kind: 'undecided' }, 'the data folder is new');
+        this.#enter({ kind: 'undecided' }, 'the data directory is new');
         return;
       default:
         assert(false, `no task ends in ${state.kind}`);

@@ -255,7 +255,7 @@ describe('committed transactions are compared with the log, byte by byte', () =>
     };
 
     await expect(directory.cut(2n)).rejects.toMatchObject({
-      message: expect.stringContaining(`${serverUuid}:2 stands at another place of the log`),
+      message: expect.stringContaining(`${serverUuid}:2 is at another position in the log`),
     });
   });
 

@@ -243,7 +243,9 @@ test('a leader that cannot propose during a transfer reports it, so that its com
   node.raft.refusal = null;
   node.raft.commit();
 
-  expect(node.lost).toEqual(['cannot propose: RAFT_TRANSFERRING']);
+  expect(node.lost).toEqual([
+    'a transaction could not be added to the Raft log, because a switchover is in progress',
+  ]);
   expect(node.acks).toEqual([]);
 });
 
@@ -265,7 +267,7 @@ test('the end of the dump is reported; an intake that was closed reports nothing
   closed.intake.close();
   closed.listener?.onEnd(null);
 
-  expect(ended.lost).toEqual(['connection reset']);
+  expect(ended.lost).toEqual(['the binlog stream from MySQL ended: connection reset']);
   expect(closed.lost).toEqual([]);
 });
 

@@ -56,7 +56,7 @@ test('a truncated, corrupted or unfinished mark still counts', async () => {
   const path = join(directory.path, markName);
   await writeRebuildMark(directory.path, mark);
   const whole = await readFile(path);
-  const unread = { reason: expect.stringContaining('condemns all the same'), gtids: '' };
+  const unread = { reason: expect.stringContaining('still marks the data for rebuild'), gtids: '' };
 
   for (let length = 0; length < whole.length - 1; length += 7) {
     await writeFile(path, whole.subarray(0, length));
@@ -82,7 +82,7 @@ test.each(['a folder', 'too large', 'of another version'])(
     else await writeFile(path, '{"version":2}\n2596996162\n');
 
     expect(await readRebuildMark(directory.path)).toMatchObject({
-      reason: expect.stringContaining('condemns all the same'),
+      reason: expect.stringContaining('still marks the data for rebuild'),
     });
   },
 );

@@ -49,16 +49,16 @@ test('the applier error for a row event is parsed, and an unknown form is kept w
 });
 
 test.for([
-  [1114, "The table '#sql-1' is full", { kind: 'passing', lacks: 'room on its disk' }],
+  [1114, "The table '#sql-1' is full", { kind: 'passing', lacks: 'free disk space' }],
   [
     1030,
     "Got error 28 - 'No space left on device' from storage engine",
-    { kind: 'passing', lacks: 'room on its disk' },
+    { kind: 'passing', lacks: 'free disk space' },
   ],
   [
     1026,
     "Error writing file './x' (errno: 28 - No space left on device)",
-    { kind: 'passing', lacks: 'room on its disk' },
+    { kind: 'passing', lacks: 'free disk space' },
   ],
   [
     1005,

@@ -133,7 +133,7 @@ test('the status text names the transaction, the error and the remedy', () => {
   };
 
   expect(text(1114, false, null)).toBe(
-    `cannot apply ${uuid}:5 (INSERT): error 1114: why. The disk is full: free some room, and it tries again`,
+    `cannot apply ${uuid}:5 (INSERT): error 1114: why. The disk is full: free some space, and it tries again`,
   );
   expect(text(1118, true, null)).toMatch(
     /a setting that this server lacks|plug-in, component or setting/,
