@@ -2,7 +2,6 @@ import { open, readFile, rm } from 'node:fs/promises';
 import { availableParallelism, cpus, loadavg, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
-import { runProgram } from '../mysql-bridge/server/process/run-program.ts';
 import { median } from './core/statistics.ts';
 import type { ToolName, Tools } from './tools.ts';
 
@@ -21,7 +20,6 @@ export interface MachineReport {
   readonly tools: readonly string[];
 }
 
-const askTimeoutMs = 10_000;
 const syncs = 200;
 
 export async function describeMachine(parts: {
@@ -33,11 +31,7 @@ export async function describeMachine(parts: {
   const [loadBefore = 0] = loadavg();
   const osRelease = await readFile('/etc/os-release', 'utf8').catch(() => '');
   const name = /^PRETTY_NAME="?([^"\n]*)/m.exec(osRelease)?.[1] ?? process.platform;
-  const versions = {
-    binraft: await firstLineOf(['git', 'describe', '--always', '--dirty']),
-    mysql: parts.installation.version,
-    node: process.versions.node,
-  };
+  const versions = { mysql: parts.installation.version, node: process.versions.node };
   return {
     cpu: cpus()[0]?.model.trim() ?? 'unknown',
     cores: availableParallelism(),
@@ -48,12 +42,6 @@ export async function describeMachine(parts: {
     versions,
     tools: parts.toolNames.map((tool) => parts.tools.find(tool).version),
   };
-}
-
-async function firstLineOf(command: readonly string[]): Promise<string> {
-  const result = await runProgram(command, { timeoutMs: askTimeoutMs });
-  const [line = ''] = `${result.stdout}${result.stderr}`.trim().split('\n');
-  return result.status === 0 ? line : 'unknown';
 }
 
 async function medianSyncMs(directory: string): Promise<number> {

@@ -44,6 +44,7 @@ const defaults = {
   whole: { threads: '1,16,64', seconds: '2', rounds: '3', peers: null },
   quick: { threads: '1,16', seconds: '5', rounds: '1', peers: ['group-replication', 'single'] },
 } as const;
+const usualRecoveryRounds = '5';
 
 export const usage: string = `npm run bench -- [${[...comparisons.keys()].join('|')} ...] [options]
 
@@ -64,7 +65,7 @@ How much:
   --seconds 2             length of each load in each round
   --warm-up 90            seconds of load before commit measures binraft; repeated while its rate rises.
                           recovery has two thirds of it before each event
-  --rounds 3              how often each contender is measured
+  --rounds 3              how often each contender is measured; ${usualRecoveryRounds} by default in recovery
   --faults 12             how often each kind of failover is measured, over all rounds
 
 Where:
@@ -114,7 +115,8 @@ export function readOptions(
       min: 1,
       max: secondsMax,
     }),
-    rounds: wholeNumber('--rounds', values.rounds ?? usual.rounds, { min: 1, max: roundsMax }),
+    rounds: roundsOf(values.rounds, usual.rounds),
+    recoveryRounds: roundsOf(values.rounds, usualRecoveryRounds),
     faults: wholeNumber('--faults', values.faults, { min: 1, max: faultsMax }),
     peers: values.peers?.split(',').filter((name) => name !== '') ?? usual.peers,
     alone: values.alone,
@@ -149,10 +151,13 @@ function usualOut(values: RawOptions['values'], named: readonly string[]): strin
   return isPartial || named.join() === 'release' ? ownOut : defaultOut;
 }
 
-/** Two comparisons include another one, which has results of its own. */
+/** `growth` includes another comparison, which has results of its own. */
 function withParts(name: string): readonly string[] {
-  if (name === 'failover') return [name, 'recovery'];
   return name === 'growth' ? [name, 'data-growth'] : [name];
+}
+
+function roundsOf(text: string | undefined, usual: string): number {
+  return wholeNumber('--rounds', text ?? usual, { min: 1, max: roundsMax });
 }
 
 function eventsOf(text: string | undefined): readonly RecoveryEvent[] {

@@ -1,47 +1,19 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { z } from 'zod';
-import { codeOf } from '../base/errors.ts';
+import { dirname, join } from 'node:path';
 import { comparisons } from './comparisons/registry.ts';
+import { codeText } from './core/measured-code.ts';
 import { replaceSection } from './core/page-section.ts';
-import { pageTables } from './core/page-tables.ts';
+import { comparisonsOf, type PageTable, tablesOn } from './core/page-tables.ts';
 import { markdownTable, type Table } from './core/report.ts';
-import { metricNames } from './core/sample.ts';
+import { notMeasured, resultPagePaths } from './core/result-pages.ts';
+import { readResult, type StoredResult } from './stored-results.ts';
 
-const pageAt = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 /** The pages that show results. */
-export const resultPages: readonly string[] = [
-  pageAt('../docs/performance.md'),
-  pageAt('../docs/operating/sizing.md'),
-  pageAt('../README.md'),
-  pageAt('results/README.md'),
-];
+export const resultPages: readonly string[] = resultPagePaths.map((path) =>
+  join(dirname(import.meta.dirname), path),
+);
 
-/** The fields of a result file that the pages use. */
-const storedSchema = z.object({
-  measuredAt: z.string(),
-  options: z.object({ rounds: z.number(), seconds: z.number() }),
-  machine: z.object({
-    cpu: z.string(),
-    cores: z.number(),
-    memoryGiB: z.number(),
-    syncMs: z.number(),
-    versions: z.object({ mysql: z.string(), node: z.string() }),
-  }),
-  samples: z.array(
-    z.object({
-      contender: z.string(),
-      round: z.number(),
-      measure: z.string(),
-      x: z.number(),
-      metrics: z.partialRecord(z.enum(metricNames), z.number()),
-      distribution: z.array(z.tuple([z.number(), z.number()])),
-      slices: z.array(z.partialRecord(z.enum(metricNames), z.number())).optional(),
-    }),
-  ),
-});
-type Stored = z.infer<typeof storedSchema>;
+type Results = ReadonlyMap<string, StoredResult>;
 
 export async function updatePages(directory: string): Promise<void> {
   for (const path of resultPages) await writeFile(path, await pageWithResults(path, directory));
@@ -49,36 +21,45 @@ export async function updatePages(directory: string): Promise<void> {
 
 /** The page with the results of this directory between its markers, those of earlier runs too. */
 export async function pageWithResults(path: string, directory: string): Promise<string> {
-  const results = new Map<string, Stored>();
+  const results = new Map<string, StoredResult>();
   for (const name of comparisons.keys()) {
-    const stored = await readStored(join(directory, `${name}.json`));
+    const stored = await readResult(directory, name);
     if (stored !== null) results.set(name, stored);
   }
   let page = await readFile(path, 'utf8');
-  const shown = pageTables.filter(({ name }) => page.includes(`<!-- ${name} -->`));
-  for (const { name, comparison, beside = '', make } of shown) {
-    const table = make([comparison, beside].flatMap((one) => results.get(one)?.samples ?? []));
-    const text = table.rows.length === 0 ? 'Not measured.' : markdownTable(table);
-    page = replaceSection(page, name, text);
-  }
+  const shown = tablesOn(page);
+  for (const table of shown) page = replaceSection(page, table.name, tableText(table, results));
   const runs = [...results].filter(([name]) => shown.some(({ comparison }) => comparison === name));
   return replaceSection(page, 'runs', markdownTable(runTable(new Map(runs))));
 }
 
-async function readStored(path: string): Promise<Stored | null> {
-  try {
-    return storedSchema.parse(JSON.parse(await readFile(path, 'utf8')));
-  } catch (thrown) {
-    if (codeOf(thrown) === 'ENOENT') return null;
-    throw thrown;
-  }
+/** The table, and below it the code that it has measured. */
+function tableText(pageTable: PageTable, results: Results): string {
+  const own = results.get(pageTable.comparison);
+  if (own === undefined) return notMeasured;
+  const used = comparisonsOf(pageTable).flatMap((name) => results.get(name) ?? []);
+  const samples = used.flatMap((result) => result.samples);
+  const table = pageTable.make(samples, own.earlierVersion);
+  if (table.rows.length === 0) return notMeasured;
+  const codes = [...new Set(used.map(({ binraft }) => codeText(binraft)))].join(' and ');
+  const note = pageTable.note?.(samples, own.earlierVersion);
+  return `${markdownTable(table)}\n\nMeasured with ${codes}.${note === undefined ? '' : ` ${note}`}`;
 }
 
 /** Comparisons that were measured under the same conditions share a row. */
-function runTable(results: ReadonlyMap<string, Stored>): Table {
+function runTable(results: Results): Table {
   const runs = Map.groupBy(results, ([, stored]) => conditionsOf(stored).join('\n'));
   return {
-    headers: ['comparison', 'date', 'machine', 'one synced write', 'MySQL', 'Node.js', 'rounds'],
+    headers: [
+      'comparison',
+      'commit',
+      'date',
+      'machine',
+      'one synced write',
+      'MySQL',
+      'Node.js',
+      'rounds',
+    ],
     rows: [...runs].map(([conditions, same]) => [
       same.map(([name]) => name).join(', '),
       ...conditions.split('\n'),
@@ -86,8 +67,9 @@ function runTable(results: ReadonlyMap<string, Stored>): Table {
   };
 }
 
-function conditionsOf({ measuredAt, options, machine }: Stored): readonly string[] {
+function conditionsOf({ binraft, measuredAt, options, machine }: StoredResult): readonly string[] {
   return [
+    binraft.commit ?? 'unknown',
     measuredAt.slice(0, 10),
     `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB`,
     `${machine.syncMs} ms`,

@@ -4,6 +4,7 @@ import { renderCharts } from './charts.ts';
 import type { ComparisonOptions } from './comparisons/comparison.ts';
 import { evaluateBars, type Verdict } from './core/bars.ts';
 import type { ComparisonPlan } from './core/comparison.ts';
+import type { MeasuredCode } from './core/measured-code.ts';
 import { barTable, summaryTables } from './core/report.ts';
 import { settingDifferences } from './core/settings.ts';
 import type { MachineReport } from './machine.ts';
@@ -13,8 +14,13 @@ import type { ComparisonResult } from './runner.ts';
 export interface ResultFile {
   readonly comparison: ComparisonPlan;
   readonly result: ComparisonResult;
+  /** Null for a cluster that the benchmark has not started. */
+  readonly binraft: MeasuredCode | null;
   readonly machine: MachineReport | ClusterReport;
-  readonly options: Omit<ComparisonOptions, 'events' | 'isLoopbackOnly' | 'isQuick'>;
+  readonly options: Omit<
+    ComparisonOptions,
+    'events' | 'recoveryRounds' | 'isLoopbackOnly' | 'isQuick'
+  >;
   /** ISO 8601. */
   readonly measuredAt: string;
 }
@@ -37,10 +43,11 @@ export async function writeResults(
 
 /** A line per sample, so that a difference of two runs can be read. */
 function jsonOf(file: ResultFile, verdicts: readonly Verdict[]): string {
-  const { comparison, result, machine, options, measuredAt } = file;
+  const { comparison, result, binraft, machine, options, measuredAt } = file;
   const head = {
     comparison: comparison.name,
     measuredAt,
+    binraft,
     options,
     machine,
     contenders: comparison.contenders.map(({ name, title }) => ({ name, title })),

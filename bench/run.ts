@@ -1,5 +1,5 @@
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { SystemClock } from '../base/clock.ts';
 import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import { silentLogger } from '../base/logger.ts';
@@ -10,6 +10,8 @@ import { createTerminal, type Terminal } from '../cli/text/terminal.ts';
 import { readHostSystem } from '../mysql-bridge/server/machine.ts';
 import { deathLauncher } from '../mysql-bridge/server/process/launcher.ts';
 import { checkPortsFree } from '../node/ports.ts';
+import { packageVersion } from '../node/version.ts';
+import { changedFiles, headCommit } from './checkout.ts';
 import type { Comparison } from './comparisons/comparison.ts';
 import { comparisons } from './comparisons/registry.ts';
 import { isSurelyMissed, type Verdict } from './core/bars.ts';
@@ -35,6 +37,7 @@ const exitFailed = 1;
 const exitUsage = 2;
 const exitInterrupted = 130;
 const lingerMs = 500;
+const checkout = dirname(import.meta.dirname);
 
 const environment = process.env;
 const terminal = createTerminal(process.stdout, { noColor: environment['NO_COLOR'] !== undefined });
@@ -116,7 +119,8 @@ async function runOnCluster(options: BenchOptions, cluster: OwnCluster): Promise
     terminal,
     progress: (doing, share) => terminal.progress(doing.padEnd(30), share),
   });
-  await publish(options, { comparison: ownClusterPlan(options, cluster), result, machine });
+  const comparison = ownClusterPlan(options, cluster);
+  await publish(options, { comparison, result, binraft: null, machine });
   terminal.line(`Samples and charts are in ${options.out}`);
   return 0;
 }
@@ -146,9 +150,11 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
     ports: benchPorts(options.basePort),
     templateData,
   };
+  const commit = await headCommit(checkout);
   let isComplete = true;
   for (const comparison of chosen) {
-    const own = { ...options, rounds: Math.min(options.rounds, comparison.roundsMax ?? Infinity) };
+    const own = { ...options, rounds: comparison.rounds ?? options.rounds };
+    const wasChanged = await isChangedSince(commit, options);
     const result = await runComparison(comparison, {
       environment: benchEnvironment,
       workDirectory: work.path,
@@ -156,7 +162,10 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
       signal,
       onProgress: (progress) => showProgress(comparison, own, progress),
     });
-    const verdicts = await publish(own, { comparison, result, machine });
+    // Each node loads the source when it starts, so a change during the comparison counts too.
+    const isChanged = wasChanged || (await isChangedSince(commit, options));
+    const binraft = { version: packageVersion, commit, isChanged };
+    const verdicts = await publish(own, { comparison, result, binraft, machine });
     const losses = comparison.hasBindingBars === true ? verdicts.filter(isSurelyMissed) : [];
     for (const { bar } of losses) terminal.line(`failed: a real loss in ${bar.title}`);
     isComplete &&= result.failures.length === 0 && losses.length === 0;
@@ -165,9 +174,20 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
   return isComplete ? 0 : exitFailed;
 }
 
+/** Warns at once, so that nobody waits an hour for figures that a release will refuse. */
+async function isChangedSince(commit: string | null, options: BenchOptions): Promise<boolean> {
+  if (commit === null) return true;
+  const files = await changedFiles(checkout, commit);
+  if (files.length > 0 && options.updatesPage) {
+    const some = `${files.slice(0, 5).join(', ')}${files.length > 5 ? ' and more' : ''}`;
+    terminal.line(`warning: these figures are not for a release, because ${some} changed`);
+  }
+  return files.length > 0;
+}
+
 async function publish(
   options: BenchOptions,
-  measured: Pick<ResultFile, 'comparison' | 'machine' | 'result'>,
+  measured: Pick<ResultFile, 'comparison' | 'binraft' | 'machine' | 'result'>,
 ): Promise<readonly Verdict[]> {
   const { threads, clients, seconds, warmUpSeconds, rounds, faults } = options;
   const { out, updatesPage } = savingOptions(options, measured.result);

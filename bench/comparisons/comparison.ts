@@ -9,8 +9,8 @@ export interface Comparison extends ComparisonPlan {
   readonly contenders: readonly [Contender, ...Contender[]];
   /** Programs besides MySQL, found before anything is started. */
   readonly tools: readonly ToolName[];
-  /** More rounds than this would say nothing new. */
-  readonly roundsMax?: number;
+  /** Its own number of rounds, in place of that in the options. */
+  readonly rounds?: number;
   /** The run fails if the whole interval of a value misses its bar. */
   readonly hasBindingBars?: boolean;
 }
@@ -54,6 +54,8 @@ export interface ComparisonOptions {
   readonly faults: number;
   /** The changes of primary that `recovery` measures. */
   readonly events: readonly RecoveryEvent[];
+  /** The rounds of `recovery`. It has more by default, because each has an event only once. */
+  readonly recoveryRounds: number;
   /** How long binraft works in `commit` before it is measured. */
   readonly warmUpSeconds: number;
   /** `commit` imitates neither distance nor slow syncs. */

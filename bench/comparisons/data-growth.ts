@@ -14,7 +14,7 @@ export function dataGrowthComparison(): Comparison {
     title: 'routine actions with more data and with more tables; all on one machine',
     tools: [],
     // Bytes hardly vary from one round to the next.
-    roundsMax: 1,
+    rounds: 1,
     contenders: [contenderOf(first), ...others.map(contenderOf)],
     bars: [],
     charts: [],

@@ -12,15 +12,15 @@ const secondsPerEvent = 45;
 const statistic = metric('recoverySeconds');
 
 /** Measures how soon an application whose data must be cached has its throughput back. */
-export function recoveryComparison({ events, warmUpSeconds }: ComparisonOptions): Comparison {
+export function recoveryComparison(options: ComparisonOptions): Comparison {
+  const { events, warmUpSeconds, recoveryRounds } = options;
   const plan = { events, steadySeconds: Math.ceil((warmUpSeconds * 2) / 3) };
   const turnSeconds = loadSeconds + events.length * (plan.steadySeconds + secondsPerEvent);
   return {
     name: 'recovery',
     title: `from the pause until 90% of the throughput; ${hotMebibytes} MiB hot, on disks of ${iops} IOPS`,
     tools: [],
-    // The disks set the pace, and they are equally fast in every round.
-    roundsMax: 1,
+    rounds: recoveryRounds,
     contenders: [
       {
         name: ours,

@@ -42,7 +42,18 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['release', releaseComparison],
 ]);
 
-/** A run that names none has these. The others run only if they are named. */
+const onlyIfNamed: readonly string[] = [
+  'bulk',
+  'logins',
+  'recovery',
+  'warming',
+  'audit',
+  'follow',
+  'cutover',
+  'release',
+];
+
+/** A run that names none has these. */
 export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
-  (name) => !['bulk', 'logins', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
+  (name) => !onlyIfNamed.includes(name),
 );

@@ -1,2 +1,5 @@
 /** The released version that this one is compared with, and its name as a contender. */
 export const lastRelease = { name: 'last-release', version: '0.6.0', commit: 'a39e3a70' } as const;
+
+/** What a table calls that release if its result names no version. */
+export const unnamedRelease = 'the previous release';

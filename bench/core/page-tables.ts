@@ -4,10 +4,11 @@ import { bulkMeasures } from './bulk-measures.ts';
 import { changesMeasures } from './changes-measures.ts';
 import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
-import { lastRelease } from './last-release.ts';
+import { lastRelease, unnamedRelease } from './last-release.ts';
 import { loginClients } from './login-plan.ts';
 import { loginCores, loginRates, loginTimes } from './login-tables.ts';
 import { cutoverMeasure, cutoverSizes, followMeasures } from './move-measures.ts';
+import { sectionOf } from './page-section.ts';
 import {
   far,
   loopback,
@@ -17,7 +18,12 @@ import {
   profileText,
   slowProfiles,
 } from './profiles.ts';
-import type { RecoveryEvent } from './recovery.ts';
+import {
+  recoveryMedians,
+  recoveryMediansNote,
+  recoveryRanges,
+  recoveryRangesNote,
+} from './recovery-tables.ts';
 import type { Table } from './report.ts';
 import {
   idleMeasure,
@@ -40,9 +46,12 @@ export interface PageTable {
   readonly name: string;
   /** The comparison whose samples it shows. */
   readonly comparison: string;
-  /** Another comparison, whose samples it shows beside those. */
+  /** Another comparison, whose samples fill rows of their own. No row mixes the two. */
   readonly beside?: string;
-  readonly make: (samples: Samples) => Table;
+  /** `earlierVersion` is that of the release which ran beside binraft. */
+  readonly make: (samples: Samples, earlierVersion?: string) => Table;
+  /** A sentence below the table. */
+  readonly note?: (samples: Samples, earlierVersion?: string) => string;
 }
 
 const [insert, readWrite] = ['oltp_insert', 'oltp_read_write'];
@@ -105,18 +114,18 @@ const faults: Labels = {
   'mysqld killed': "the leader's MySQL is killed",
   'leader killed': "the leader's node is killed",
 };
-/** Each event of `recovery`, with the measure of `failover` that has its write gap. */
-const events: Readonly<Record<RecoveryEvent, readonly [label: string, fault: string]>> = {
-  switchover: ['switchover (`binraft transfer`)', 'planned transfer'],
-  restart: ['rolling restart (`binraft restart`)', 'planned transfer'],
-  crash: ["the leader's node is killed", 'leader killed'],
-};
 const warmed: Labels = { binraft: 'throughput, divided by that without warming' };
 const audited: Labels = { binraft: 'logins and changes', 'every-statement': 'every statement' };
 
 export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
-  { name: 'recovery', comparison: 'recovery', beside: 'failover', make: recoveries },
+  { name: 'recovery', comparison: 'recovery', make: recoveryMedians, note: recoveryMediansNote },
+  {
+    name: 'recovery-ranges',
+    comparison: 'recovery',
+    make: recoveryRanges,
+    note: recoveryRangesNote,
+  },
   { name: 'warming', comparison: 'warming', make: featureCost('unwarmed', warmed) },
   { name: 'audit', comparison: 'audit', make: featureCost('unaudited', audited) },
   { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
@@ -150,6 +159,14 @@ export const pageTables: readonly PageTable[] = [
   { name: 'follow', comparison: 'follow', make: followedBacklogs },
   { name: 'cutover', comparison: 'cutover', make: cutoverPauses },
 ];
+
+export function tablesOn(page: string): readonly PageTable[] {
+  return pageTables.filter(({ name }) => sectionOf(page, name) !== null);
+}
+
+export function comparisonsOf({ comparison, beside }: PageTable): readonly string[] {
+  return beside === undefined ? [comparison] : [comparison, beside];
+}
 
 /** A row for each contender that ran, and a column for each number of sessions. */
 function speeds(measure: string, labels: Labels): (samples: Samples) => Table {
@@ -232,14 +249,14 @@ function clientKinds(samples: Samples): Table {
   };
 }
 
-function sinceLastRelease(samples: Samples): Table {
+function sinceLastRelease(samples: Samples, earlierVersion = unnamedRelease): Table {
   const labels: Labels = {
     ...loads,
     oltp_point_select: 'reads of one row',
     login: 'a new connection for each read',
   };
   return {
-    headers: ['load', 'sessions', 'throughput, divided by that of the release before'],
+    headers: ['load', 'sessions', `throughput, divided by that of ${earlierVersion}`],
     rows: samples
       .filter(({ contender, round, x }) => contender === 'binraft' && round === 1 && x > 0)
       .map((series) => [
@@ -310,24 +327,6 @@ function writeGaps(samples: Samples): Table {
       const gaps = [0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`);
       return [label, ...gaps, String(times)];
     }),
-  };
-}
-
-/** The time to the first write, and beside it the time that an application feels. */
-function recoveries(samples: Samples): Table {
-  const seconds = (text: string): string => (text === '-' ? text : `${text} s`);
-  const rows = Object.entries(events).map(([measure, [label, fault]]) => {
-    const series = { contender: 'binraft', measure, x: 0 };
-    const gapMs = nearestRank(pooledDistribution(samples, { ...series, measure: fault }), 0.5);
-    const figures = (['recoverySeconds', 'lostSeconds'] as const).map((name) => {
-      const earlier = medianText(samples, { ...series, contender: lastRelease.name }, name);
-      return `${seconds(medianText(samples, series, name))} (${seconds(earlier)})`;
-    });
-    return [label, seconds(numberText((gapMs ?? Number.NaN) / 1000)), ...figures];
-  });
-  return {
-    headers: ['event', 'until the first write', 'until 90% of the throughput', 'work lost'],
-    rows: samples.some(({ measure }) => measure in events) ? rows : [],
   };
 }
 

@@ -119,7 +119,7 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   /** The time from the clients' pause until they have 90% of their earlier throughput. */
   recoverySeconds: { title: 'until 90%', unit: 's', digits: 2 },
   /** The requests that were not answered, in seconds of the earlier throughput. */
-  lostSeconds: { title: 'work lost', unit: 's', digits: 1 },
+  lostSeconds: { title: 'equivalent downtime', unit: 's', digits: 1 },
   /** The time from a command until the clients' pause. */
   noticeSeconds: { title: 'before the pause', unit: 's', digits: 1 },
   /** The data in the buffer pool of the colder replica, before the event. */

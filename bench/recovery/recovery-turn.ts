@@ -100,6 +100,7 @@ async function warmOnlyPrimary({ cluster, disks }: Parts): Promise<void> {
 
 async function measure(parts: Parts, event: RecoveryEvent): Promise<void> {
   const { turn, plan, cluster } = parts;
+  const occasion = `${event} ${turn.round}`;
   await using load = new PacedLoad(cluster, table);
   turn.doing(`${event}: ${plan.steadySeconds} s of load`);
   await delay(plan.steadySeconds * 1000, undefined, { signal: turn.signal });
@@ -113,7 +114,7 @@ async function measure(parts: Parts, event: RecoveryEvent): Promise<void> {
   const sinceMs = beganMs - Math.min(earlierMs, plan.steadySeconds * 500);
   const throughput = perSecondWithin(load.answersMs, sinceMs, beganMs);
   if (throughput < 0.95 * loadPlan.perSecond)
-    turn.note(`${event}: the machine was too busy for ${loadPlan.perSecond} requests a second`);
+    turn.note(`${occasion}: the machine was too busy for ${loadPlan.perSecond} requests a second`);
   const observe = async (): Promise<void> => {
     const { answers, pause, recoveredMs } = await awaitRecovery(turn, load, throughput);
     turn.record({
@@ -129,8 +130,8 @@ async function measure(parts: Parts, event: RecoveryEvent): Promise<void> {
       distribution: distributionOf([pause.endedMs - pause.beganMs]),
     });
     const rates = ratesWithin(load.answersMs, pause.beganMs, answers.untilMs);
-    turn.note(`${event}: the seconds after the pause began had ${rates.join(', ')} requests`);
-    if (load.pauses.length > 1) turn.note(`${event}: ${load.pauses.length} changes of primary`);
+    turn.note(`${occasion}: the seconds after the pause began had ${rates.join(', ')} requests`);
+    if (load.pauses.length > 1) turn.note(`${occasion}: ${load.pauses.length} changes of primary`);
   };
   await unlessAborted(turn.signal, strike(parts, event, observe));
 }

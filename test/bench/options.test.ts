@@ -1,16 +1,32 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commitComparison } from '../../bench/comparisons/commit.ts';
+import { recoveryComparison } from '../../bench/comparisons/recovery.ts';
 import { comparisons } from '../../bench/comparisons/registry.ts';
 import { benchErrorCodes } from '../../bench/errors.ts';
-import { defaultOut, readOptions, savingOptions, usage } from '../../bench/options.ts';
+import {
+  type BenchOptions,
+  defaultOut,
+  readOptions,
+  savingOptions,
+  usage,
+} from '../../bench/options.ts';
 import { benchPorts, portsUsed } from '../../bench/ports.ts';
 
 test('without arguments everything is compared, with 1, 16 and 64 threads in three rounds', () => {
   expect(readOptions([], undefined)).toMatchObject({
     chosen: [...comparisons.keys()].filter(
       (name) =>
-        !['bulk', 'logins', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
+        ![
+          'bulk',
+          'logins',
+          'recovery',
+          'warming',
+          'audit',
+          'follow',
+          'cutover',
+          'release',
+        ].includes(name),
     ),
     threads: [1, 16, 64],
     rounds: 3,
@@ -37,9 +53,11 @@ test("a comparison with a failure, or without samples, does not replace the manu
   expect(savingOptions(elsewhere, failed)).toEqual(elsewhere);
 });
 
-test('failover includes recovery, of which a part leaves the page as it is', () => {
-  expect(readOptions(['failover'], undefined)).toMatchObject({
-    chosen: ['failover', 'recovery'],
+test('recovery has each event five times, and a part of it leaves the page as it is', () => {
+  expect(recoveryComparison(readOptions(['recovery'], undefined)).rounds).toBe(5);
+  expect(recoveryComparison(readOptions(['recovery', '--rounds', '1'], undefined)).rounds).toBe(1);
+  expect(readOptions(['recovery'], undefined)).toMatchObject({
+    chosen: ['recovery'],
     events: ['switchover', 'restart', 'crash'],
     updatesPage: true,
   });
@@ -147,18 +165,33 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('a run without options is planned to take at most 75 minutes', () => {
-  const options = readOptions([], undefined);
-  const seconds = options.chosen
+function plannedSeconds(options: BenchOptions): number {
+  return options.chosen
     .flatMap((name) => comparisons.get(name)?.(options) ?? [])
-    .flatMap(({ contenders, roundsMax = options.rounds }) =>
+    .flatMap(({ contenders, rounds = options.rounds }) =>
       contenders.map(({ isLimit, isOnRequest, turnSeconds }) =>
-        isLimit || isOnRequest ? 0 : turnSeconds * roundsMax,
+        isLimit || isOnRequest ? 0 : turnSeconds * rounds,
       ),
     )
     .reduce((sum, each) => sum + each, 0);
+}
 
-  expect(seconds).toBeLessThanOrEqual(75 * 60);
+test('a run without options is planned to take at most 75 minutes', () => {
+  expect(plannedSeconds(readOptions([], undefined))).toBeLessThanOrEqual(75 * 60);
+});
+
+test('the commands for a release renew every result once, in at most an hour each', () => {
+  const page = readFileSync(new URL('../../bench/README.md', import.meta.url), 'utf8');
+  const [, section = ''] = /^## Measure a release$(.*?)^## /ms.exec(page) ?? [];
+  const pieces = [...section.matchAll(/^npm run bench -- ([^#\n]+)/gm)].map(([, args = '']) =>
+    readOptions(args.trim().split(' '), undefined),
+  );
+
+  expect(pieces.flatMap(({ chosen }) => chosen).sort()).toEqual([...comparisons.keys()].sort());
+  for (const piece of pieces) {
+    expect(piece.updatesPage).toBe(true);
+    expect(plannedSeconds(piece)).toBeLessThanOrEqual(60 * 60);
+  }
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {
