@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Architecture } from './architectures.ts';
+import { type Architecture, architectures as allArchitectures } from './architectures.ts';
 import { buildArchive } from './archive.ts';
 import { buildDeb } from './deb.ts';
 import { nativeCompilers } from './native-modules.ts';
@@ -30,6 +30,13 @@ const builders = {
   rpm: { program: 'rpmbuild', build: buildRpm },
   archive: { program: 'tar', build: buildArchive },
 } as const;
+
+export function isEverything({ formats, architectures }: PackageChoice): boolean {
+  return (
+    packageFormats.every((format) => formats.includes(format)) &&
+    allArchitectures.every((architecture) => architectures.includes(architecture))
+  );
+}
 
 export function programsFor({ formats, architectures }: PackageChoice): readonly string[] {
   return [

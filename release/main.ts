@@ -6,8 +6,10 @@ import { renderTable } from '../cli/text/table.ts';
 import { packageVersion } from '../node/version.ts';
 import { architectures } from './architectures.ts';
 import { buildRelease } from './build.ts';
-import { type PackageFormat, packageFormats } from './host-packages.ts';
+import { requireOwnFigures } from './figures.ts';
+import { isEverything, type PackageFormat, packageFormats, programsFor } from './host-packages.ts';
 import { newerVersions } from './newer-versions.ts';
+import { requirePrograms } from './programs.ts';
 
 interface ReleaseArguments {
   readonly out: string;
@@ -15,12 +17,14 @@ interface ReleaseArguments {
   readonly arch: readonly string[];
 }
 
+const checkout = dirname(import.meta.dirname);
+
 const allOf = (flags: string, description: string, values: readonly string[]): Option =>
   new Option(flags, description).choices(values).default(values, 'all');
 
 async function reportNewerVersions(): Promise<void> {
   terminal.line('Asking the registry for newer versions of Node and of each dependency.');
-  const found = await newerVersions(dirname(import.meta.dirname));
+  const found = await newerVersions(checkout);
   const rows = found.map((one) => [one.name, one.shipped, one.compatible ?? '-', one.newest]);
   const heads = ['package', 'shipped', 'newest compatible', 'newest'];
   if (rows.length === 0) terminal.line('The registry has no newer version of any of them.');
@@ -41,11 +45,18 @@ try {
     .exitOverride()
     .parse()
     .opts<ReleaseArguments>();
-  terminal.line(`Building binraft ${packageVersion}.`);
-  const release = await buildRelease(options.out, {
+  const choice = {
     formats: packageFormats.filter((format) => options.format.includes(format)),
     architectures: architectures.filter(({ debian }) => options.arch.includes(debian)),
-  });
+  };
+  // Users and tests build single packages from any commit. Only a whole release is published.
+  if (isEverything(choice)) {
+    // A missing program comes first, because it takes a minute to correct, and figures take hours.
+    await requirePrograms(programsFor(choice));
+    await requireOwnFigures(checkout, packageVersion);
+  }
+  terminal.line(`Building binraft ${packageVersion}.`);
+  const release = await buildRelease(options.out, choice);
   const results: readonly (readonly [string, string | null])[] = [
     ['npm package', release.packageFile],
     ...release.hostPackages.map(
