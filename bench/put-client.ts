@@ -44,7 +44,7 @@ export class PutClient implements Disposable {
     });
     const status = decodeStatus(answer);
     if (status !== null) return status;
-    throw new BenchError('BENCH_LOAD_FAILED', 'a status that is none');
+    throw new BenchError('BENCH_LOAD_FAILED', 'an invalid status');
   }
 
   /** Asks a binraft leader to append entries, and resolves when they are committed. */

@@ -10,7 +10,7 @@ import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
 import { type ClusterStatus, type WritesSeen, withoutRelays } from './status/node-status.ts';
 import type { ProblemCode } from './status/problems.ts';
 
-/** The watch is no scheduled task: `pollNow` waits for no beat, and subscribers choose periods. */
+/** This is not a scheduled task: `pollNow` waits for no beat, and subscribers choose periods. */
 const pauseMs = 5000;
 const pauseWithoutWritesMs = 1000;
 /** An election that succeeds takes less. Polls in its middle would only slow it down. */

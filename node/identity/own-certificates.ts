@@ -157,7 +157,7 @@ export class OwnCertificates implements AdminCredentials {
         this.#problem = null;
         return found;
       }
-      this.#problem = `${path} has another secret, and ${path}.old does not have the one in use: the node goes on with that one, and could not be started again`;
+      this.#problem = `${path} has another secret, and ${path}.old does not have the one in use: the node keeps using that one, but would fail to restart`;
     } catch (thrown) {
       this.#problem = messageOf(thrown);
     }

@@ -150,7 +150,7 @@ export class Verifier {
     );
   }
 
-  /** The wait for a silent node is no work for the servers, and so earns no pause. */
+  /** The wait for a silent node does not load the servers, so no pause follows it. */
   async #askPeers(): Promise<readonly VerifiedPeer[]> {
     const { clock, peers } = this.#parts;
     const begunMs = clock.monotonicMs();

@@ -283,7 +283,7 @@ export class RebuildSource implements CopySource {
         ? `the log begins at ${firstIndex}`
         : `the log cannot be replayed up to ${this.#memory.oldestIndex}`;
     if (!this.#memory.mayGoWithout)
-      return `${why}, and no sound snapshot for MySQL ${installation.version} has come from another node yet`;
+      return `${why}, and no usable snapshot for MySQL ${installation.version} has come from another node yet`;
     const fault = this.#jobs.kind === null ? (this.#obstacle ?? this.#jobs.failure?.reason) : null;
     return `${why}, so the data must come from another node${fault ? `: ${fault}` : ''}`;
   }
