@@ -13,16 +13,21 @@ import { type Pair, startPair } from './systems/pair.ts';
 import { withResults } from './table.ts';
 import { faultsOf, seconds, verdictOf } from './verdict.ts';
 
-// `npm run test:bad-days -- [--no-table] [DAY…]` runs each day on a plain MySQL and on a cluster,
-// and writes its result into docs/concepts/bad-days.md. It needs root.
+const usage = `npm run test:bad-days -- [--no-table] [DAY…]
+
+Runs each day on a plain MySQL and on a cluster, and compares what their clients notice. It needs
+root. Without names, all days run.
+
+  --no-table   do not write the results into docs/concepts/bad-days.md
+
+Days: ${allDays.map(({ name }) => name).join(', ')}
+
+Exit status: 0 all days passed; 1 a day failed; 2 wrong usage, or not root.`;
 
 const root = join(import.meta.dirname, '../..');
 const pagePath = join(root, 'docs/concepts/bad-days.md');
 
-const { positionals, values } = parseArgs({
-  allowPositionals: true,
-  options: { 'no-table': { type: 'boolean' } },
-});
+const { positionals, values } = readArguments();
 const days = positionals.length === 0 ? allDays : positionals.map(dayNamed);
 if (!canMountVolumes()) refuse('This program mounts volumes, so it needs root and loop devices.');
 shareCompileCache();
@@ -78,6 +83,18 @@ function fail({ name }: Day, pair: Pair, reasons: readonly string[]): void {
   const logs = join('test-results', 'bad-days', name);
   pair.copyLogs(join(root, logs));
   print(`FAILED: ${reasons.join('; ')}\nThe logs are in ${logs}.`);
+}
+
+function readArguments(): { positionals: string[]; values: { 'no-table'?: boolean } } {
+  if (process.argv.includes('--help')) {
+    print(usage);
+    process.exit(0);
+  }
+  try {
+    return parseArgs({ allowPositionals: true, options: { 'no-table': { type: 'boolean' } } });
+  } catch (thrown) {
+    return refuse(`${messageOf(thrown)}\n${usage}`);
+  }
 }
 
 function dayNamed(name: string): Day {
