@@ -1,5 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -24,21 +25,30 @@ const marker = 'BINRAFT_TEST_NAMESPACE';
 export const isInNamespace: boolean = process.env[marker] !== undefined;
 
 /**
- * Runs a command where the packages are unpacked and the only network is a loopback. No process
- * or file outlives the command. Needs root, and returns the exit status.
+ * Runs each command in a new namespace, where the packages are unpacked and the only network is a
+ * loopback. No process or file outlives its command. Needs root, and says whether all succeeded.
  */
-export async function runInNamespace(
+export async function runInNamespaces(
   packageFiles: readonly string[],
-  command: readonly string[],
-): Promise<number> {
+  commands: readonly (readonly string[])[],
+): Promise<boolean> {
   using directory = temporaryDirectory();
-  for (const file of packageFiles)
-    execFileSync('dpkg-deb', ['--extract', file, join(directory.path, 'packages')]);
-  const child = spawn('unshare', [...namespaces, 'sh', '-ec', script, 'sh', ...command], {
-    stdio: 'inherit',
-    env: { ...process.env, TMPDIR: directory.path, [marker]: '1' },
-  });
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => child.kill('SIGKILL'));
-  const [status] = await once(child, 'exit');
-  return status ?? 1;
+  const packages = join(directory.path, 'packages');
+  for (const file of packageFiles) execFileSync('dpkg-deb', ['--extract', file, packages]);
+  const interruption = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
+  let haveAllSucceeded = true;
+  for (const command of commands) {
+    if (interruption.signal.aborted) return false;
+    const own = mkdtempSync(join(directory.path, 'run-'));
+    symlinkSync(packages, join(own, 'packages'));
+    const child = spawn('unshare', [...namespaces, 'sh', '-ec', script, 'sh', ...command], {
+      stdio: 'inherit',
+      env: { ...process.env, TMPDIR: own, [marker]: '1' },
+    });
+    interruption.signal.addEventListener('abort', () => child.kill('SIGKILL'));
+    const [status] = await once(child, 'exit');
+    haveAllSucceeded &&= status === 0;
+  }
+  return haveAllSucceeded;
 }

@@ -7,14 +7,15 @@ import { fetchedPackage, fetchPackages, installClients } from '../clients/instal
 import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { applications, chosenApplications } from './applications.ts';
-import { runInNamespace } from './namespace.ts';
+import { runInNamespaces } from './namespace.ts';
 
 const usage = `npm run test:applications -- [APPLICATION… | --move]
 
 Installs applications from Debian's packages on a cluster, and uses them through switchovers and a
-leader kill. APPLICATION is one of ${applications.map(({ name }) => name).join(', ')}; default: all.
+leader kill. APPLICATION is one of ${applications.map(({ name }) => name).join(', ')}.
 
 With --move, WordPress moves from a plain MySQL 8.0 into a cluster, and back after a leader kill.
+Without arguments, all applications are tried, and then the move.
 
 It needs root on Debian 12. PHP and some libraries are installed on the machine. The applications
 exist only in a namespace without a network.
@@ -25,6 +26,7 @@ process.exitCode = await main(process.argv.slice(2));
 
 async function main(args: readonly string[]): Promise<number> {
   const isMove = args.join() === '--move';
+  const programs = args.length === 0 ? ['trial.ts', 'move.ts'] : [isMove ? 'move.ts' : 'trial.ts'];
   const names = isMove ? ['WordPress'] : args;
   const chosen = chosenApplications(names);
   if (chosen.length < names.length || process.getuid?.() !== 0) {
@@ -33,7 +35,7 @@ async function main(args: readonly string[]): Promise<number> {
   }
   // Everything is downloaded first, because the namespace has no network.
   standardOutput.line(`MySQL ${(await testInstallation()).version}`);
-  if (isMove) mysqldOfSeries('8.0');
+  if (programs.includes('move.ts')) mysqldOfSeries('8.0');
   const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
   const cache = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients');
   const directory = join(cache, 'packages');
@@ -46,6 +48,10 @@ async function main(args: readonly string[]): Promise<number> {
     standardOutput.line(`${name} ${found.version}`);
     return found.path;
   });
-  const trial = join(import.meta.dirname, isMove ? 'move.ts' : 'trial.ts');
-  return await runInNamespace(files, [process.execPath, trial, ...names]);
+  const commands = programs.map((name) => [
+    process.execPath,
+    join(import.meta.dirname, name),
+    ...names,
+  ]);
+  return (await runInNamespaces(files, commands)) ? 0 : 1;
 }

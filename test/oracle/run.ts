@@ -1,4 +1,6 @@
+import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { renderTable } from '../../cli/text/table.ts';
@@ -28,7 +30,8 @@ stopped applier and a reseed are finds too.
   --seed N             generate the same cases as an earlier run (default: a random seed)
   --case N             run only this case of the seed; may be given several times
   --release COMMIT     test this commit of binraft instead of the working tree
-  --mysql VERSION      test this series of MySQL, such as 8.4, or the mysqld at this path
+  --mysql VERSION      test this series of MySQL, such as 8.4, or the mysqld at this path.
+                       Several share the minutes; "usual" is that of the other tests: usual,8.4
   --stock              test a stock MySQL replica instead of binraft
   --shrink-on-stock    shrink against a stock replica first: much faster, if it has the fault too
   --keep-going         go on after a find, and report the first find of each kind
@@ -43,7 +46,7 @@ interface Options {
   readonly seed: number;
   readonly caseNumbers: readonly number[];
   readonly release: string | undefined;
-  readonly mysql: string | undefined;
+  readonly mysqls: readonly string[];
   readonly testsStock: boolean;
   readonly shrinksOnStock: boolean;
   readonly keepsGoing: boolean;
@@ -52,6 +55,7 @@ interface Options {
   readonly basePort: number;
 }
 
+const usualMysql = 'usual';
 const terminal = createTerminal(process.stdout, { noColor: process.env['NO_COLOR'] !== undefined });
 const totals = { cases: 0, fullyCompared: 0, statements: 0, succeeded: 0, documented: 0, stock: 0 };
 const endingCounts = { none: 0, kill: 0, restore: 0 };
@@ -63,7 +67,9 @@ process.exitCode = await main();
 async function main(): Promise<number> {
   const options = readOptions();
   if (options === null) return 2;
-  if (options.mysql !== undefined) await chooseMysql(options.mysql);
+  if (options.mysqls.length > 1) return await searchEach(options);
+  const [mysql = usualMysql] = options.mysqls;
+  if (mysql !== usualMysql) await chooseMysql(mysql);
   using release = options.release === undefined ? null : new ReleasedProgram(options.release);
   terminal.line(`Seed ${options.seed}. Starting the servers.`);
   await using runner = options.testsStock
@@ -82,6 +88,21 @@ async function main(): Promise<number> {
   }
   printSummary(options);
   return casesByKind.size === 0 ? 0 : 1;
+}
+
+/** Each MySQL gets a process of its own, because a process finds its MySQL only once. */
+async function searchEach({ mysqls, minutes }: Options): Promise<number> {
+  const isInterrupted = watchInterrupt();
+  const failed: string[] = [];
+  for (const mysql of mysqls) {
+    if (isInterrupted()) break;
+    const own = ['--mysql', mysql, '--minutes', (minutes / mysqls.length).toFixed(3)];
+    const child = spawn(process.execPath, [...process.argv.slice(1), ...own], { stdio: 'inherit' });
+    const [status] = await once(child, 'exit');
+    if (status !== 0) failed.push(mysql);
+  }
+  for (const mysql of failed) terminal.line(`The search failed with --mysql ${mysql}.`);
+  return failed.length === 0 ? 0 : 1;
 }
 
 /** The cases to run, each with the share of the run that is over after it. */
@@ -172,7 +193,7 @@ function readOptions(): Options | null {
         seed: { type: 'string', default: String(randomInt(1_000_000)) },
         case: { type: 'string', multiple: true, default: [] },
         release: { type: 'string' },
-        mysql: { type: 'string' },
+        mysql: { type: 'string', default: usualMysql },
         stock: { type: 'boolean', default: false },
         'shrink-on-stock': { type: 'boolean', default: false },
         'keep-going': { type: 'boolean', default: false },
@@ -188,7 +209,7 @@ function readOptions(): Options | null {
       seed: numberOf('seed', values.seed),
       caseNumbers: values.case.map((text) => numberOf('case', text)),
       release: values.release,
-      mysql: values.mysql,
+      mysqls: values.mysql.split(','),
       testsStock: values.stock,
       shrinksOnStock: values['shrink-on-stock'],
       keepsGoing: values['keep-going'],
