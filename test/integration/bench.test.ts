@@ -1,15 +1,36 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
+import { silentLogger } from '../../base/logger.ts';
+import type { Sample } from '../../bench/core/sample.ts';
+import { grownTurn, payloadSizes, payloadTurn } from '../../bench/growth-turn.ts';
 import { portsUsed } from '../../bench/ports.ts';
+import { putTurn } from '../../bench/put-turn.ts';
+import { startEtcd } from '../../bench/systems/etcd.ts';
+import type { PutTurn, StartPutSystem } from '../../bench/systems/put-system.ts';
+import { startRaftGroup } from '../../bench/systems/raft-group.ts';
+import { findTools, type Tools } from '../../bench/tools.ts';
+import { deathLauncher } from '../../mysql-bridge/server/process/launcher.ts';
 import { checkPortsFree } from '../../node/ports.ts';
+import { packageVersion } from '../../node/version.ts';
 import { benchBasePort } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { lowPorts } from '../support/low-port.ts';
 import { processesNaming } from '../support/processes.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { findSysbench } from '../support/sysbench.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const program = fileURLToPath(new URL('../../bench/run.ts', import.meta.url));
 /** The benchmark refuses an in-memory file system, which /tmp may be. */
@@ -18,6 +39,7 @@ const basePort = String(benchBasePort);
 /** Half a minute on an idle machine; a busy one may take several times as long. */
 const timeoutMs = 300_000;
 const lacksTools = findSysbench() === null || spawnSync('cc', ['--version']).status !== 0;
+const hasEtcd = ['/usr/bin/etcd', '/usr/local/bin/etcd'].some((path) => existsSync(path));
 let directory = '';
 
 beforeAll(() => {
@@ -35,7 +57,8 @@ test.skipIf(lacksTools)(
     expect(ended, ended.output).toMatchObject({ status: 0 });
     const results = join(directory, 'results');
     const text = readFileSync(join(results, 'commit.json'), 'utf8');
-    const { samples, summary, failures } = JSON.parse(text);
+    const { binraft, samples, summary, failures } = JSON.parse(text);
+    expect(binraft).toMatchObject({ version: packageVersion, isChanged: expect.any(Boolean) });
     expect(failures).toEqual([]);
     expect(summary[0].headers).toEqual(['measure', 'threads', 'binraft', 'single']);
     const measured = samples.map((sample: { contender: string; measure: string }) =>
@@ -111,6 +134,52 @@ test.skipIf(findSysbench() === null)(
   timeoutMs,
 );
 
+// One short turn of each contender of the Raft benchmark, on real processes.
+
+test('three Raft member processes accept puts, and are stopped afterwards', async () => {
+  await expectPuts(startRaftGroup);
+});
+
+test.skipIf(!hasEtcd)('three etcd members accept puts from the same client', async () => {
+  await expectPuts(startEtcd);
+});
+
+test('a filled log restarts and accepts puts, and its start time, memory and work are reported', async () => {
+  using scratch = temporaryDirectory();
+  const samples: Sample[] = [];
+  const turn = await turnIn(scratch.path, samples);
+
+  await grownTurn(turn, {
+    members: 3,
+    entries: 2000,
+    seconds: 1,
+    valueBytes: 512,
+    warmUp: { clients: 4, seconds: 0.2 },
+  });
+
+  expect(samples).toMatchObject([{ measure: 'put after a start', x: 16 }]);
+  const metrics: Sample['metrics'] = samples[0]?.metrics ?? {};
+  for (const name of [
+    'throughput',
+    'startMs',
+    'memoryMiB',
+    'cpuMicroseconds',
+    'writtenKiB',
+  ] as const) {
+    expect(metrics[name]).toBeGreaterThan(0);
+  }
+});
+
+test('a real leader accepts the payloads of every size', async () => {
+  using scratch = temporaryDirectory();
+  const samples: Sample[] = [];
+
+  await payloadTurn(await turnIn(scratch.path, samples), { seconds: 0.2, sizes: payloadSizes });
+
+  expect(samples).toMatchObject(payloadSizes.map(({ measure }) => ({ measure })));
+  for (const { metrics } of samples) expect(metrics.megabytesPerSecond).toBeGreaterThan(0);
+});
+
 interface Ended {
   readonly status: number | null;
   readonly output: string;
@@ -172,4 +241,57 @@ function leftBehind(): { readonly directories: string[]; readonly processes: num
     directories: readdirSync(data).filter((name) => name.startsWith('run-')),
     processes: processesNaming(data).filter((pid) => pid !== process.pid),
   };
+}
+
+async function expectPuts(start: StartPutSystem): Promise<void> {
+  using scratch = temporaryDirectory();
+  const samples: Sample[] = [];
+  const turn = await turnIn(scratch.path, samples);
+
+  await putTurn(turn, start, {
+    clients: [1],
+    seconds: 1,
+    valueBytes: 512,
+    warmUp: [{ clients: 4, seconds: 0.2 }],
+  });
+
+  expect(samples).toMatchObject([{ measure: 'put', x: 1 }]);
+  expect(samples[0]?.metrics.throughput).toBeGreaterThan(0);
+  expect(samples[0]?.distribution.length).toBeGreaterThan(0);
+  expect(processesNaming(scratch.path).filter((pid) => pid !== process.pid)).toEqual([]);
+}
+
+async function turnIn(path: string, samples: Sample[]): Promise<PutTurn> {
+  const ports = await lowPorts(6);
+  return {
+    clock: new SystemClock(),
+    launcher: await deathLauncher(),
+    tools: await toolsHere(),
+    ports: {
+      betweenNodes: [],
+      binraftBase: 0,
+      frontEnd: 0,
+      server: (number) => ({
+        mysql: ports[number - 1] ?? 0,
+        admin: 0,
+        group: ports[number + 2] ?? 0,
+      }),
+    },
+    round: 1,
+    directory: path,
+    signal: new AbortController().signal,
+    record: (sample) => samples.push(sample),
+    note: () => undefined,
+    doing: () => undefined,
+  };
+}
+
+async function toolsHere(): Promise<Tools> {
+  return await findTools(hasEtcd ? ['etcd'] : [], {
+    machine: { platform: 'linux', architecture: 'amd64', family: null, codename: '' },
+    cacheDirectory: '',
+    searchPath: process.env['PATH'] ?? '',
+    clock: new SystemClock(),
+    logger: silentLogger,
+  });
 }

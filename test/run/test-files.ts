@@ -35,14 +35,13 @@ export const longTierFiles: readonly string[] = [
   'test/e2e/upgrade.test.ts',
   'test/e2e/upgrade-0.1.0b.test.ts',
   'test/integration/bench.test.ts',
-  'test/integration/bench-raft.test.ts',
 ];
 
 /** These run nodes with the deadlines of production, so they need two cores each. */
 export const impatientFiles: readonly string[] = [
   'test/e2e/{ddl-kill,kill-everything,kill-leader,stale-read}.test.ts',
   'test/e2e/{fault-test,faults-interrupted,installed}.test.ts',
-  'test/integration/bench{,-raft}.test.ts',
+  'test/integration/bench.test.ts',
 ];
 
 /** The e2e files that take two minutes or more on one core, the longest first. */
