@@ -33,7 +33,6 @@ export const longTierFiles: readonly string[] = [
   'test/e2e/oracle.test.ts',
   'test/e2e/slow-jobs.test.ts',
   'test/e2e/upgrade.test.ts',
-  'test/e2e/upgrade-0.1.0b.test.ts',
   'test/integration/bench.test.ts',
 ];
 
@@ -48,7 +47,7 @@ export const impatientFiles: readonly string[] = [
 const longest: readonly string[] = [
   'installed',
   'host-packages',
-  'upgrade-0.1.0b',
+  'upgrade',
   'mysql-upgrade',
   'released-upgrade',
   'released-data',
