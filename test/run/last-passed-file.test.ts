@@ -9,13 +9,13 @@ import { nameOf, tiers } from './tiers.ts';
 
 const parts = ['soak', 'moves'];
 
-function checkoutIn(root) {
-  const git = (...args) =>
+function checkoutIn(root: string) {
+  const git = (...args: string[]) =>
     execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example.com', ...args], {
       cwd: root,
       encoding: 'utf8',
     }).trim();
-  const write = (path, text) => writeFileSync(join(root, path), text);
+  const write = (path: string, text: string) => writeFileSync(join(root, path), text);
   const commit = () => {
     git('add', '.');
     git('commit', '--quiet', '--message=change');
@@ -65,7 +65,10 @@ test('no pass is recorded if the code was changed before the part began, or whil
 test('a part that has never passed is due, beside the oldest third of the others', () => {
   const days = { a: '04', b: '02', c: '03', d: '01' };
   const passes = new Map(
-    Object.entries(days).map(([part, day]) => [part, { at: `2027-01-${day} 00:00` }]),
+    Object.entries(days).map(([part, day]) => [
+      part,
+      { commit: 'abc', at: `2027-01-${day} 00:00`, minutes: 1 },
+    ]),
   );
 
   expect(dueParts(['a', 'b', 'c', 'd', 'new'], passes)).toEqual(['new', 'd', 'b']);

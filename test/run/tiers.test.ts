@@ -22,8 +22,8 @@ const namesOfEveryGate = [
   ...['outcomes', 'following-backup', 'bad-days', 'soak', 'speed'],
 ];
 
-function passesAt(names, at) {
-  return names.map((name) => [name, { commit: 'abc', at, minutes: 1 }]);
+function passesAt(names: string[], at: string) {
+  return names.map((name) => [name, { commit: 'abc', at, minutes: 1 }] as const);
 }
 
 test('the release gate runs the quick tests first, then all of test:full, then its long parts', () => {

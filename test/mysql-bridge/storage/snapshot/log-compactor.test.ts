@@ -167,7 +167,7 @@ test('a snapshot stays while its backup is silent, and goes when the backup has 
 test('a snapshot that a rebuild will use stays beside a newer one, with the log after it', async () => {
   const { log, storage, compactor } = laggingNode(0);
   storage.held = [5, 60].map((index) => ({ ...label(index), takenAt: epoch }));
-  const poll = async (pending) => {
+  const poll = async (pending: number[]) => {
     for (log.lastIndex = 90; log.lastIndex < 93; log.lastIndex += 1)
       await compactor.poll([], pending);
     return [storage.held.map(({ index }) => index), log.firstIndex];
