@@ -11,6 +11,13 @@ const historyMax = 1000;
 /** The server names its own kinds of memory first, and the node needs only some of those. */
 const memoryKindsMax = 128;
 
+/**
+ * MySQL keeps 170 KiB of statistics for each user, account and host that it has seen, and as much
+ * for the name in a failed login. Its own limit lets strangers take gigabytes from every server.
+ */
+const clientsMax = 512;
+const clientSizes: readonly string[] = ['accounts_size', 'hosts_size', 'users_size'];
+
 /** Shows which sessions block a replica's appliers. */
 const lockInstrument = 'wait/lock/metadata/sql/mdl';
 const consumers: readonly string[] = [
@@ -26,7 +33,7 @@ const unusedConsumers: readonly string[] = [
 
 /** Tables that stay empty. Not all versions have all of them. */
 const unusedSizes: readonly string[] = [
-  'accounts_size',
+  ...clientSizes,
   'error_size',
   'events_stages_history_long_size',
   'events_stages_history_size',
@@ -35,7 +42,6 @@ const unusedSizes: readonly string[] = [
   'events_transactions_history_size',
   'events_waits_history_long_size',
   'events_waits_history_size',
-  'hosts_size',
   'max_cond_classes',
   'max_cond_instances',
   'max_file_classes',
@@ -55,7 +61,6 @@ const unusedSizes: readonly string[] = [
   'max_table_handles',
   'max_table_instances',
   'max_table_lock_stat',
-  'users_size',
 ];
 
 /**
@@ -68,7 +73,11 @@ export function instrumentOptions(
   const on = [...consumers, 'events_statements_history_long'].map(
     (name) => [consumerOption(name), 'ON'] as const,
   );
-  if (isWhole) return on;
+  if (isWhole)
+    return [
+      ...on,
+      ...clientSizes.map((name) => [`performance_schema_${name}`, clientsMax] as const),
+    ];
   return [
     ['performance_schema_instrument', '%=OFF'],
     ...on,
