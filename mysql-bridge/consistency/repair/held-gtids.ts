@@ -22,7 +22,7 @@ export interface HeldFacts {
 }
 
 /** After a reset, `gtid_executed` does not say what the data holds. */
-export function wereGtidsReset({ reason }: RebuildMark): boolean {
+export function wereGtidsReset({ reason }: Pick<RebuildMark, 'reason'>): boolean {
   return anyReset.test(reason);
 }
 

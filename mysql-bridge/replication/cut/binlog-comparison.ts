@@ -58,7 +58,7 @@ export class BinlogComparison {
   async #differenceOf({ gtid, start, end }: ScannedTransaction): Promise<string | null> {
     const logged = await this.#logged.find(gtid);
     if (logged.kind === 'compacted') return null;
-    if (logged.kind === 'out-of-order') return 'is at another position in the log';
+    if (logged.kind === 'out-of-order') return isElsewhere;
     let at = Number(start);
     for await (const chunk of logged.events) {
       if (at + chunk.length > Number(end)) return isSomethingElse;
@@ -92,4 +92,6 @@ export class BinlogComparison {
   }
 }
 
+// A mark for a rebuild stores these texts, and `wereGtidsReset` of every release reads them.
+const isElsewhere = 'is at another place of the log';
 const isSomethingElse = 'is something else in the log: its GTID was handed out a second time';

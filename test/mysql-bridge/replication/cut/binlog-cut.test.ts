@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { crc32 } from '../../../../base/crc32.ts';
+import { wereGtidsReset } from '../../../../mysql-bridge/consistency/repair/held-gtids.ts';
 import type { Gtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { LoggedContents } from '../../../../mysql-bridge/replication/cut/binlog-comparison.ts';
 import {
@@ -236,10 +237,13 @@ describe('committed transactions are compared with the log, byte by byte', () =>
       await using directory = await DataDirectory.create(content);
       directory.logged = loggedOf(inLog);
 
-      await expect(directory.cut(3n)).rejects.toMatchObject({
+      const cut = directory.cut(3n);
+
+      await expect(cut).rejects.toMatchObject({
         code: 'BINLOG_UNDECIDABLE',
         message: expect.stringContaining(`${serverUuid}:2 is something else in the log`),
       });
+      expect(wereGtidsReset({ reason: await cut.then(String, String) })).toBe(true);
       expect(await directory.read('binlog.000001')).toEqual(content);
     }
   });
@@ -254,9 +258,12 @@ describe('committed transactions are compared with the log, byte by byte', () =>
           : Promise.resolve({ kind: 'out-of-order' }),
     };
 
-    await expect(directory.cut(2n)).rejects.toMatchObject({
-      message: expect.stringContaining(`${serverUuid}:2 is at another position in the log`),
+    const cut = directory.cut(2n);
+
+    await expect(cut).rejects.toMatchObject({
+      message: expect.stringContaining(`${serverUuid}:2 is at another place of the log`),
     });
+    expect(wereGtidsReset({ reason: await cut.then(String, String) })).toBe(true);
   });
 
   test('a log that fails to answer ends the cut, and nothing is changed', async () => {
