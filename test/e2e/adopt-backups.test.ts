@@ -122,7 +122,7 @@ test('without its binlog, that backup is refused', async () => {
   rmSync(place.path('backup/data/old-bin.000002'));
   setUpOneNode(into, basePort);
   expect(await place.run(['adopt', place.path('backup/data'), '--into', into], 1)).toMatch(
-    /file old-bin.000002: it decides the commits that were under way.*changed nothing/s,
+    /file old-bin.000002: it is needed to recover the transactions.*changed nothing/s,
   );
 });
 

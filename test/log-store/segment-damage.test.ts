@@ -90,7 +90,7 @@ test.each([
   ['a missing checkpoint', inLevel(checkpointKey), /its checkpoint is missing/],
   ['a damaged checkpoint', inLevel(checkpointKey, Uint8Array.of(1)), /its checkpoint is damaged/],
   ['a missing index', inLevel(segmentKey(2)), /index of segment 2 is missing/],
-  ['a missing mark', (path: string) => rm(join(path, 'durable-mark')), /durable-mark is gone/],
+  ['a missing mark', (path: string) => rm(join(path, 'durable-mark')), /durable-mark is missing/],
 ])('after a stop, %s is refused at every start', async (_case, damage, message) => {
   await using site = await writeLog();
   await site.store.close();
