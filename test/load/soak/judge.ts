@@ -1,3 +1,5 @@
+import { median } from '../../../bench/core/statistics.ts';
+
 // The verdict of a soak, as a pure function of its samples.
 
 /** What must hold for a series of values. */
@@ -92,7 +94,7 @@ function levelRows(samples: readonly Sample[], series: Reading, rule: { noise: n
       const own = { ...series, role };
       const [second, last] = [valuesOf(quarterOf(part, 1), own), valuesOf(quarterOf(part, 3), own)];
       if (Math.min(second.length, last.length) < valuesMin) return [];
-      const [before, after] = [median(second), median(last)];
+      const [before, after] = [median(second) ?? 0, median(last) ?? 0];
       const allowed = before + Math.max(rule.noise, before * riseMax);
       const who = role === '' ? nameOf(own) : `${nameOf(own)} as ${role}`;
       const rise = `${who} rose from ${rounded(before)} to ${rounded(after)} in the ${span}`;
@@ -121,8 +123,8 @@ function limitRow(
   return {
     ...series,
     span: 'whole run',
-    before: median(valuesOf(quarterOf(samples, 1), series)),
-    after: median(valuesOf(quarterOf(samples, 3), series)),
+    before: median(valuesOf(quarterOf(samples, 1), series)) ?? 0,
+    after: median(valuesOf(quarterOf(samples, 3), series)) ?? 0,
     peak,
     allowed: limit,
     finding: isBroken ? excess : null,
@@ -176,10 +178,6 @@ function nameOf({ owner, what }: Reading): string {
 function quarterOf(samples: readonly Sample[], quarter: number): readonly Sample[] {
   const length = samples.length / 4;
   return samples.slice(Math.ceil(quarter * length), Math.ceil((quarter + 1) * length));
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((one, other) => one - other)[Math.floor(values.length / 2)] ?? 0;
 }
 
 export function rounded(value: number): string {
