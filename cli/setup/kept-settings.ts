@@ -5,9 +5,6 @@ import { FatalError } from '../../base/fatal.ts';
 
 type Settings = Readonly<Record<string, unknown>>;
 
-/** Settings that only the command line decides: without their option they return to the default. */
-const ofCommandLine: ReadonlySet<string> = new Set(['timings']);
-
 /**
  * Preserves the user's additions, such as `mysql.options`, when a `node.yaml` is rewritten. The
  * fields that `binraft up` sets take precedence. Throws the FatalError CONFIG_INVALID if the file
@@ -22,7 +19,9 @@ export function withKeptSettings(path: string, written: Settings): Settings {
     throw thrown;
   }
   try {
-    return joined(written, parse(text));
+    // Only the command line decides the timings: without their option they return to the default.
+    const { timings: _, ...kept } = joined({}, parse(text));
+    return joined(written, kept);
   } catch (cause) {
     const message = `${path} is not YAML: ${messageOf(cause)}; correct it, or remove it to have a new one written`;
     throw new FatalError('CONFIG_INVALID', message, { cause });
@@ -32,12 +31,10 @@ export function withKeptSettings(path: string, written: Settings): Settings {
 /** Merges recursively: all fields of `written`, and the other fields of `found`. */
 export function joined(written: Settings, found: unknown): Settings {
   if (!isSettings(found)) return written;
-  const kept = Object.entries(found).filter(
-    ([name]) => !(name in written || ofCommandLine.has(name)),
-  );
+  const kept = Object.entries(found).filter(([name]) => !(name in written));
   const all = Object.entries(written).map(([name, value]) => [
     name,
-    isSettings(value) && !ofCommandLine.has(name) ? joined(value, found[name]) : value,
+    isSettings(value) ? joined(value, found[name]) : value,
   ]);
   return Object.fromEntries([...all, ...kept]);
 }
