@@ -27,16 +27,23 @@ import { surveyServer } from './survey-server.ts';
 
 // Examines a directory through a server on a copy of everything but its tables.
 
-/** The server accepts that tables are missing, and purges nothing outside its directory. */
 const withoutTables: readonly string[] = [
   '--skip-grant-tables',
-  '--innodb-force-recovery=2',
   '--innodb-validate-tablespace-paths=OFF',
   '--upgrade=MINIMAL',
   '--log-error-verbosity=3',
 ];
-/** The code of the note with which InnoDB reports a prepared transaction when it starts. */
-const foundPrepared = '[MY-013029]';
+/** At both levels the server accepts missing tables, and purges nothing outside its directory. */
+const forcedRecovery = { withUndo: 2, withoutUndo: 5 } as const;
+/** The notes with which InnoDB reports a prepared transaction that inserts, and one that updates. */
+const foundPrepared = /\[MY-0130(?:29|31)\]/;
+/** A forced recovery fails this assertion when it rolls back a prepared one that does both. */
+const preparedAssertion = 'n_prepared_trx > 0';
+
+interface DictionaryServer extends PrivateServer {
+  /** Whether InnoDB had transactions that were prepared, and not yet committed. */
+  readonly hadPrepared: boolean;
+}
 
 export async function surveyDirectory(
   facts: DirectoryFacts,
@@ -52,7 +59,7 @@ export async function surveyDirectory(
   );
   await using closers = new AsyncDisposableStack();
   closers.defer(() => removeTemporaryServer(host.scratch, host.clock));
-  const { server, logPath } = closers.use(await startOnDictionary(facts, assumed, host));
+  const { server, hadPrepared } = closers.use(await startOnDictionary(facts, assumed, host));
   // This loads the accounts, and turns `partial_revokes` on if one of them needs it.
   await server.query('FLUSH PRIVILEGES');
   await checkBuild(await isOfPercona(server), host.installation, findings);
@@ -68,7 +75,7 @@ export async function surveyDirectory(
   const { tablespaces, ...survey } = await surveyServer(server, { ...host, ...known }, findings);
   const strays = await compareFiles(facts, { tablespaces, schemas: survey.schemas }, findings);
   await checkUndoFiles(server, facts, findings);
-  await checkBinlog(facts, logPath, findings);
+  checkBinlog(facts, hadPrepared, findings);
   findings.note(
     "the source's my.cnf",
     'not read; if it sets default_time_zone, sql_mode, lc_time_names, innodb_ft_*, ngram_token_size, div_precision_increment, default_week_format or partial_revokes, give each with --mysql-option',
@@ -88,16 +95,16 @@ export async function surveyDirectory(
 }
 
 /** A commit that was under way at the end of a backup is only prepared in InnoDB. */
-async function checkBinlog(
+function checkBinlog(
   { kind, binlog, origin }: DirectoryFacts,
-  logPath: string,
+  hadPrepared: boolean,
   findings: FindingList,
-): Promise<void> {
+): void {
   if (binlog !== null || kind === 'a clone') return;
   const elsewhere = 'if it is in another directory, give --mysql-option log_bin=PATH';
   if (origin.position === null)
     findings.note("the source's binlog", `not found, so following needs GTIDs; ${elsewhere}`);
-  else if ((await readFile(logPath, 'utf8')).includes(foundPrepared))
+  else if (hadPrepared)
     findings.refuse(
       `file ${origin.position.file}`,
       `it is needed to recover the transactions that were committing during the backup, but is missing, cut off or encrypted; copy it from the source, or ${elsewhere}. If it is encrypted, start a MySQL with the keyring on the backup, and shut it down cleanly`,
@@ -165,7 +172,7 @@ async function startOnDictionary(
   { found, version }: DirectoryFacts,
   assumed: MySqlOptions,
   { scratch: directory, installation, clock }: AdoptingHost,
-): Promise<PrivateServer> {
+): Promise<DictionaryServer> {
   const files = found.files.filter(
     ({ path }) => path === dictionary || !/\.(?:ibd|CSV|MYD)$/.test(path),
   );
@@ -174,11 +181,25 @@ async function startOnDictionary(
     throw adoptRefused(
       `the check needs ${sizeText(needed)} in ${dirname(directory)} for a copy of the system tablespace and the logs, but ${sizeText(free)} is free`,
     );
-  const start = async (mode: string): Promise<PrivateServer> => {
+  const startAt = async (level: number, mode: string): Promise<PrivateServer> => {
     await removeTemporaryServer(directory, clock);
     await copyDataFiles({ ...found, files }, dataDirectoryOf(directory), () => undefined);
     const options = { ...assumed, lower_case_table_names: mode };
-    return await startPrivateServer({ directory, installation, options, clock }, withoutTables);
+    const flags = [...withoutTables, `--innodb-force-recovery=${level}`];
+    return await startPrivateServer({ directory, installation, options, clock }, flags);
+  };
+  const start = async (mode: string): Promise<DictionaryServer> => {
+    try {
+      const started = await startAt(forcedRecovery.withUndo, mode);
+      return {
+        ...started,
+        hadPrepared: foundPrepared.test(await readFile(started.logPath, 'utf8')),
+      };
+    } catch (thrown) {
+      if (!messageOf(thrown).includes(preparedAssertion)) throw thrown;
+      // This server sees no XA transaction. The recovery of the whole copy looks for them again.
+      return { ...(await startAt(forcedRecovery.withoutUndo, mode)), hadPrepared: true };
+    }
   };
   // Only the data dictionary knows this option, and a server with the wrong one says so.
   return await start('0')

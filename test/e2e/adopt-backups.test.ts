@@ -13,10 +13,9 @@ import {
 import { startAgedServer } from '../support/aged-server.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { eventually } from '../support/eventually.ts';
 import { runAt } from '../support/followed-source.ts';
 import { OrderWriters } from '../support/order-writers.ts';
-import { takePhysicalBackup } from '../support/physical-backup.ts';
+import { holdCommit, takePhysicalBackup } from '../support/physical-backup.ts';
 import { replicate, startSource } from '../support/source-server.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
 
@@ -38,24 +37,20 @@ beforeAll(async () => {
   from = await allowAdoption(source);
   writers.start(source.port, source.port);
   await writers.more();
-  let committed: Promise<unknown> | undefined;
-  const semisync = 'SET GLOBAL rpl_semi_sync_source_enabled';
+  let release = (): Promise<void> => Promise.resolve();
   const afterRotation = async () => {
     await writers.more();
     // The other writers would get ahead of that commit.
     await writers.stop();
-    // Without a replica, this holds a commit between the binlog and InnoDB.
-    await runAt(source, `${semisync} = ON, GLOBAL rpl_semi_sync_source_timeout = 3600000`);
-    committed = runAt(source, `INSERT INTO shop.orders VALUES (${underWay})`);
-    await eventually(async () => {
-      const sessions = await runAt(source, 'SHOW PROCESSLIST');
-      return sessions.some(({ State }) => /semi-sync ACK/.test(State)) || null;
-    }, 'the commit waits');
+    release = await holdCommit(
+      source,
+      `INSERT INTO shop.orders VALUES (${underWay})`,
+      "UPDATE shop.redundant SET note = 'under way' WHERE id = 1",
+    );
   };
   await takePhysicalBackup(source, place.path('backup/data'), afterRotation);
-  await runAt(source, `${semisync} = OFF`);
+  await release();
   writers.start(source.port, source.port);
-  await committed;
 });
 
 afterAll(async () => {
@@ -134,7 +129,7 @@ test("a replica's backup gets two more nodes, follows the primary, cuts over and
     await runAt(replica, `DO WAIT_FOR_EXECUTED_GTID_SET('${own?.['gtids']}')`);
     await takePhysicalBackup(replica, place.path('of-replica'));
   }
-  rmSync(into, { recursive: true });
+  rmSync(into, { recursive: true, force: true });
   await place.run(['adopt', place.path('of-replica'), '--into', into, '--take-over']);
   await using cluster = await start(3);
   await allNodesServe(cluster);

@@ -5,7 +5,8 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { crc32c } from '../../base/crc32c.ts';
 import { PageScanner } from '../../mysql-bridge/formats/innodb/page-check.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
-import { rowsOf } from './followed-source.ts';
+import { eventually } from './eventually.ts';
+import { rowsOf, runAt } from './followed-source.ts';
 import type { StockMySql } from './stock-mysql.ts';
 
 // Takes a backup of a MySQL 8.4 under writes in the steps of XtraBackup 8, which the tests cannot
@@ -62,6 +63,27 @@ export async function takePhysicalBackup(
   }
   applyRedoLog(target);
   write('xtrabackup_checkpoints', 'backup_type = full-prepared\n');
+}
+
+/**
+ * Leaves a transaction in the binlog, and only prepared in InnoDB, until the returned function is
+ * called. The server must have the semisynchronous plugin, and no replica.
+ */
+export async function holdCommit(
+  server: StockMySql,
+  ...statements: readonly string[]
+): Promise<() => Promise<void>> {
+  const semisync = 'SET GLOBAL rpl_semi_sync_source_enabled';
+  await runAt(server, `${semisync} = ON, GLOBAL rpl_semi_sync_source_timeout = 3600000`);
+  const committed = runAt(server, 'BEGIN', ...statements, 'COMMIT');
+  await eventually(async () => {
+    const sessions = await runAt(server, 'SHOW PROCESSLIST');
+    return sessions.some(({ State }) => /semi-sync ACK/.test(State)) || null;
+  }, 'the commit waits');
+  return async () => {
+    await runAt(server, `${semisync} = OFF`);
+    await committed;
+  };
 }
 
 function readRedoFiles(directory: string): Map<string, Buffer> {
