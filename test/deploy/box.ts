@@ -1,8 +1,9 @@
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { closeSync, cpSync, openSync, rmSync } from 'node:fs';
+import { closeSync, cpSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { lastRelease } from '../../bench/core/last-release.ts';
 import { packageVersion } from '../../node/version.ts';
 import type { PackageFormat } from '../../release/host-packages.ts';
 
@@ -30,6 +31,8 @@ export const boxPaths = {
   release: '/run/package/checkout/build',
   /** The prefix of `npm install --global --ignore-scripts` of the npm package. */
   installed: '/run/package/installed',
+  /** The source of the last release with its dependencies, and its npm package. */
+  lastRelease: '/run/package/last-release',
   npmCache: '/run/package/npm',
 } as const;
 
@@ -39,6 +42,7 @@ export interface BoxOptions {
   /** The packages that the box needs. The default is the archive, from which the image is built. */
   readonly formats?: readonly PackageFormat[];
   readonly hasVirtualMachine?: boolean;
+  readonly hasLastRelease?: boolean;
 }
 
 /**
@@ -55,6 +59,7 @@ export function enterBox(name: string, options: BoxOptions = {}): void {
   const wanted = hasVirtualMachine ? [tools, '--virtual-machine'] : [tools];
   execFileSync(join(import.meta.dirname, 'install.sh'), wanted, { stdio: 'inherit' });
   pack(join(directory, 'package'), formats);
+  if (options.hasLastRelease) packLastRelease(join(directory, 'package'));
 
   const programs = ['debian/usr/bin', 'debian/usr/sbin', 'conda/bin'].map((at) => join(tools, at));
   const path = [dirname(process.execPath), ...programs, process.env['PATH']].join(':');
@@ -66,19 +71,37 @@ export function enterBox(name: string, options: BoxOptions = {}): void {
   process.exit(status ?? 1);
 }
 
-/** The installation also fills npm's cache, from which hosts install without a network. */
 function pack(directory: string, formats: readonly PackageFormat[]): void {
   process.stdout.write('Packing and installing binraft\n');
   const [copy, installed] = [join(directory, 'checkout'), join(directory, 'installed')];
   for (const old of [copy, installed]) rmSync(old, { recursive: true, force: true });
   cpSync(join(checkout, 'deploy'), join(copy, 'deploy'), { recursive: true });
-  const npm = (...args: string[]): unknown =>
-    execFileSync('npm', ['--loglevel=error', ...args], { cwd: checkout });
   const out = join(copy, 'build');
-  npm('run', 'release', '--', `--out=${out}`, '--arch=amd64', '--format', ...formats);
+  npm(checkout, 'run', 'release', '--', `--out=${out}`, '--arch=amd64', '--format', ...formats);
+  install(directory, join(out, `binraft-${packageVersion}.tgz`), installed);
+}
+
+/** Its dependencies have other versions than today's, so it is built from its own lock file. */
+function packLastRelease(directory: string): void {
+  process.stdout.write(`Packing version ${lastRelease.version}\n`);
+  const source = join(directory, basename(boxPaths.lastRelease));
+  rmSync(source, { recursive: true, force: true });
+  mkdirSync(source);
+  const extract = 'git archive "$0" | tar -x -C "$1"';
+  execFileSync('sh', ['-ec', extract, lastRelease.commit, source], { cwd: checkout });
+  npm(source, 'ci', '--prefer-offline');
+  npm(source, 'pack');
+  install(directory, join(source, `binraft-${lastRelease.version}.tgz`), join(source, 'installed'));
+}
+
+/** The installation also fills npm's cache, from which hosts install without a network. */
+function install(directory: string, packed: string, prefix: string): void {
   const options = ['--ignore-scripts', '--prefer-offline', '--cache', join(directory, 'npm')];
-  const packed = join(out, `binraft-${packageVersion}.tgz`);
-  npm('install', '--global', '--prefix', installed, ...options, packed);
+  npm(checkout, 'install', '--global', '--prefix', prefix, ...options, packed);
+}
+
+function npm(cwd: string, ...args: readonly string[]): void {
+  execFileSync('npm', ['--loglevel=error', ...args], { cwd });
 }
 
 /** Returns the standard output of a command. If it fails, the error has its standard error. */

@@ -6,7 +6,7 @@ import { reachedOf } from '../../../node/cluster/status/node-status.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';
-import { boxPaths, checkout, enterBox, run } from '../box.ts';
+import { boxPaths, enterBox, run } from '../box.ts';
 import { nodeIds, type PrintedStatus, step, untilHealthy } from '../checks.ts';
 import { SystemdHost } from '../systemd-host.ts';
 import { exportToPlainMySql } from './export.ts';
@@ -16,7 +16,7 @@ import { createShop, sql, untilEventsRun, useServer } from './shop.ts';
 // blocks of those pages. The hosts run the shipped systemd unit, and the cluster has a compacted
 // log and scheduled events. `node test/deploy/manual/run.ts`, as root.
 
-enterBox('manual', { formats: ['deb'] });
+enterBox('manual', { formats: ['deb'], hasLastRelease: true });
 const files = '/var/lib/files';
 const n1 = new SystemdHost('n1', '10.244.0.11');
 const n2 = new SystemdHost('n2', '10.244.0.12');
@@ -51,13 +51,10 @@ async function mustBeWell(): Promise<void> {
 }
 
 async function setUp(): Promise<void> {
-  const packRelease = `
-    mkdir /var/lib/release; cd /var/lib/release
-    git -C "$0" archive ${lastRelease.commit} | tar -x
-    cp -a "$0/node_modules" .
-    node cli/main.ts init --into ${files} ${nodeIds.join(' ')}
-    npm pack --loglevel=error --pack-destination ${files}`;
-  await run(['sh', '-ec', packRelease, checkout]);
+  const main = `${boxPaths.lastRelease}/cli/main.ts`;
+  await run(['node', main, 'init', '--into', files, ...nodeIds]);
+  const packed = `binraft-${lastRelease.version}.tgz`;
+  cpSync(`${boxPaths.lastRelease}/${packed}`, `${files}/${packed}`);
   cpSync(boxPaths.release, files, { recursive: true });
   const start = async (host: SystemdHost): Promise<void> => {
     appendFileSync(`${files}/${host.name}/node.yaml`, 'snapshots:\n  everyLogMiB: 2\n');
