@@ -3,6 +3,7 @@ import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../../../base/errors.ts';
 import { lastRelease } from '../../../bench/core/last-release.ts';
 import { reachedOf } from '../../../node/cluster/status/node-status.ts';
+import { hasSnapshotSpace } from '../../../node/cluster/status/snapshot-space.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -114,6 +115,11 @@ async function stage(): Promise<void> {
   await n2.shell('systemctl restart binraft');
   await makePrimary(n1);
   await untilHealthy(status);
+  // Until then the other replica would take the snapshot.
+  await eventually(async () => {
+    const own = reachedOf(await status()).find(({ node }) => node === n2.name);
+    return (own !== undefined && hasSnapshotSpace(own)) || null;
+  }, 'n2 has measured its free space');
   const isStaged = async (): Promise<true | null> =>
     (await n2.shell('find /mnt/staging -name mysql.ibd')) !== '' || null;
   await Promise.all([
