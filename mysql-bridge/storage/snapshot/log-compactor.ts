@@ -8,7 +8,6 @@ import {
   claimsOf,
   type HoldClaim,
   isWithinLimits,
-  MemberHolds,
   oldestHold,
   snapshotClaim,
 } from './core/log-holds.ts';
@@ -46,7 +45,6 @@ interface LogSize {
 export class LogCompactor {
   readonly #parts: SnapshotParts;
   readonly #memory: SnapshotMemory;
-  readonly #members = new MemberHolds();
   #hold: LogHold | null = null;
   /** The size of the tables, while a member is far behind; otherwise 0. */
   #tableBytes = 0;
@@ -74,7 +72,7 @@ export class LogCompactor {
     const freeBytes = (await storage.freeBytes()).log;
     const budgetBytes = logBudget({ ...limits, logBytes, freeBytes });
     const size = { logBytes, freeBytes, budgetBytes };
-    const members = this.#members.observe(peers, this.#parts.raft.status);
+    const members = this.#memory.members.observe(peers, this.#parts.raft.status);
     const granted = [
       ...(await this.#granted(members, { ...size, cloneBytes: await this.#cloneBytes(members) })),
       ...(await this.#granted(this.#otherClaims(pending), { ...size, cloneBytes: Infinity })),

@@ -5,7 +5,7 @@ import { ageOf } from '../../../base/wall-time.ts';
 import { isWithoutState } from '../../../raft/core/membership.ts';
 import type { SnapshotManifest } from '../../server/copy/snapshot-manifest.ts';
 import { canGiveData } from './core/data-versions.ts';
-import { copiedBy, joinReaders } from './core/log-holds.ts';
+import { copiedBy, joinReaders, MemberHolds } from './core/log-holds.ts';
 import { keepsStandingSnapshots } from './core/snapshot-policy.ts';
 import type { SnapshotLabel, SnapshotPeer, SnapshotStatus } from './core/snapshot-status.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
@@ -46,6 +46,7 @@ export function decodeMemory(text: string | null): Stored {
  */
 export class SnapshotMemory {
   readonly time: ComparedClock;
+  readonly members = new MemberHolds();
   readonly #parts: SnapshotParts;
   /** The latest date of any copy of this node's server. The copy may now be only in a backup. */
   #lastTakenAt: string;
@@ -117,8 +118,12 @@ export class SnapshotMemory {
     return Math.min(raft.status.commitIndex, raft.status.persistedIndex, ledger.ledgerIndex);
   }
 
-  /** The indexes of the snapshots that backups are copying. */
+  /** The indexes of the snapshots that backups or other nodes are copying. */
   get readSnapshots(): readonly number[] {
+    return [...this.#readByBackups, ...this.members.fetchedSnapshots];
+  }
+
+  get #readByBackups(): readonly number[] {
     return this.#known.readers.flatMap((reader) => copiedBy(reader, this.expiryMs) ?? []);
   }
 
@@ -205,7 +210,7 @@ export class SnapshotMemory {
         this.time,
       ),
     };
-    const read = [...this.#everRead, ...this.readSnapshots];
+    const read = [...this.#everRead, ...this.#readByBackups];
     const held = this.#parts.storage.held.map(({ index }) => index);
     this.#everRead = held.filter((index) => read.includes(index));
   }

@@ -70,6 +70,12 @@ export class MemberHolds {
     return [...claims, ...secondCopy(this.#tracks)];
   }
 
+  /** The indexes of the snapshots that members are downloading. */
+  get fetchedSnapshots(): readonly number[] {
+    const awaited = [...this.#tracks.values()].filter((one) => one.stalledPolls < transferPolls);
+    return awaited.flatMap(({ fetchingIndex }) => fetchingIndex ?? []);
+  }
+
   #track({ id, reported }: SnapshotPeer, log: LogEnds): MemberTrack {
     const baseIndex = log.firstIndex - 1;
     // A member that has never replied may need the whole log.

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../base/logger.ts';
 import { emptyRecord } from '../../../../mysql-bridge/replication/ledger/ledger-state.ts';
-import type { TimedSnapshot } from '../../../../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
+import { transferPolls } from '../../../../mysql-bridge/storage/snapshot/core/log-holds.ts';
+import type {
+  TimedSnapshot,
+  TransferProgress,
+} from '../../../../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
 import { LogCompactor } from '../../../../mysql-bridge/storage/snapshot/log-compactor.ts';
 import {
   type LogStart,
@@ -175,6 +179,26 @@ test('a snapshot that a rebuild will use stays beside a newer one, with the log 
 
   expect(await poll([5])).toEqual([[5, 60], 6]);
   expect(await poll([])).toEqual([[60], 61]);
+});
+
+test.for([
+  { end: 'has it', polls: 1, fetching: null },
+  { end: 'has been silent for long', polls: transferPolls, fetching: undefined },
+])('a snapshot stays beside a newer one until the node that fetches it $end', async (given) => {
+  const { log, storage, compactor } = laggingNode(0);
+  log.lastIndex = 90;
+  storage.held = [5, 60].map((index) => ({ ...label(index), takenAt: epoch }));
+  const heldAfter = async (polls: number, fetching?: TransferProgress | null) => {
+    const peer =
+      fetching === undefined ? { id: 'n2', reported: null } : reportingPeer('n2', 90, { fetching });
+    for (let poll = 0; poll < polls; poll += 1) await compactor.poll([peer], []);
+    return storage.held.map(({ index }) => index);
+  };
+  const progress = { index: 5, donor: 'n1', bytes: 1, totalBytes: 9, bytesPerSecond: 1 };
+
+  expect(await heldAfter(1, progress)).toEqual([5, 60]);
+  expect(await heldAfter(2)).toEqual([5, 60]);
+  expect(await heldAfter(given.polls, given.fetching)).toEqual([60]);
 });
 
 test('a clock that is ahead for a minute removes neither a snapshot nor the log of a reader', async () => {
