@@ -35,7 +35,7 @@ const withoutTables: readonly string[] = [
 ];
 /** At both levels the server accepts missing tables, and purges nothing outside its directory. */
 const forcedRecovery = { withUndo: 2, withoutUndo: 5 } as const;
-/** The notes with which InnoDB reports a prepared transaction that inserts, and one that updates. */
+/** InnoDB reports prepared inserts and prepared updates with these two notes. */
 const foundPrepared = /\[MY-0130(?:29|31)\]/;
 /** A forced recovery fails this assertion when it rolls back a prepared one that does both. */
 const preparedAssertion = 'n_prepared_trx > 0';
