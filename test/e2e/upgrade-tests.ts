@@ -204,7 +204,7 @@ async function expectMovesTo(target: string): Promise<void> {
   for (const { plain, pending } of pairs) {
     expect((await plain.query('SELECT @kept AS kept'))[0]).toEqual([{ kept: 7 }]);
     await expect(pending.query('DELETE FROM shop.visits WHERE FALSE')).rejects.toThrow(
-      /READ ONLY|closed|PROXY_NOT_EXECUTED/,
+      /READ ONLY|closed|ended by the other party|PROXY_NOT_EXECUTED/,
     );
   }
 }
@@ -250,7 +250,9 @@ async function expectReadersOnReplicas(target: string): Promise<void> {
     const answer = await reader
       .query('SELECT @kept AS kept, @@super_read_only AS isReplica')
       .then(([rows]) => JSON.stringify(rows), messageOf);
-    expect(answer).toMatch(/^\[{"kept":7,"isReplica":1}]$|closed|PROXY_(?:NOT_EXECUTED|SESSION_)/);
+    expect(answer).toMatch(
+      /^\[{"kept":7,"isReplica":1}]$|closed|ended by the other party|PROXY_(?:NOT_EXECUTED|SESSION_)/,
+    );
   }
 }
 
