@@ -164,7 +164,7 @@ test('a session answers after switchovers as it would without them, or it ends',
   await owner.ping();
   await switchOver();
 
-  const ended = [expect.stringMatching(/closed|ended by the other party|PROXY_NOT_EXECUTED/)];
+  const ended = [expect.stringMatching(/closed|PROXY_NOT_EXECUTED/)];
   for (const { name, probe = ['DO 0'], sessions } of trials)
     for (const session of sessions)
       expect.soft(await answersTo(session, probe), name).toEqual(expected.get(name) ?? ended);

@@ -204,7 +204,7 @@ async function expectMovesTo(target: string): Promise<void> {
   for (const { plain, pending } of pairs) {
     expect((await plain.query('SELECT @kept AS kept'))[0]).toEqual([{ kept: 7 }]);
     await expect(pending.query('DELETE FROM shop.visits WHERE FALSE')).rejects.toThrow(
-      /READ ONLY|closed|ended by the other party|PROXY_NOT_EXECUTED/,
+      /READ ONLY|closed|PROXY_NOT_EXECUTED/,
     );
   }
 }
