@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { lastRelease } from '../../bench/core/last-release.ts';
 import { packageVersion } from '../../node/version.ts';
 import type { PackageFormat } from '../../release/host-packages.ts';
+import { extractCommit } from '../support/released-program.ts';
 
 // Runs a test program in closed namespaces, where it may start Kubernetes, Docker or systemd.
 
@@ -87,8 +88,7 @@ function packLastRelease(directory: string): void {
   const source = join(directory, basename(boxPaths.lastRelease));
   rmSync(source, { recursive: true, force: true });
   mkdirSync(source);
-  const extract = 'git archive "$0" | tar -x -C "$1"';
-  execFileSync('sh', ['-ec', extract, lastRelease.commit, source], { cwd: checkout });
+  extractCommit(lastRelease.commit, source);
   npm(source, 'ci', '--prefer-offline');
   npm(source, 'pack');
   install(directory, join(source, `binraft-${lastRelease.version}.tgz`), join(source, 'installed'));

@@ -7,13 +7,18 @@ import { promisify } from 'node:util';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
+/** Writes the files of a commit into an existing directory. */
+export function extractCommit(commit: string, directory: string): void {
+  const archive = execFileSync('git', ['-C', root, 'archive', commit], { maxBuffer: 2 ** 28 });
+  execFileSync('tar', ['-x', '-C', directory], { input: archive });
+}
+
 /** The source of an earlier release from the Git history, which runs with today's dependencies. */
 export class ReleasedProgram implements Disposable {
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'binraft-released-'));
 
   constructor(commit: string) {
-    const archive = execFileSync('git', ['-C', root, 'archive', commit], { maxBuffer: 2 ** 28 });
-    execFileSync('tar', ['-x', '-C', this.#directory], { input: archive });
+    extractCommit(commit, this.#directory);
     symlinkSync(join(root, 'node_modules'), join(this.#directory, 'node_modules'));
   }
 
