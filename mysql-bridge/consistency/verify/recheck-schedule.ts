@@ -41,8 +41,13 @@ export class RecheckSchedule {
     this.#last = { ...this.#last, endedMs: Number.NEGATIVE_INFINITY };
   }
 
-  done({ situation }: Recheck, begunMs: number, endedMs: number): void {
-    this.#last = { situation, endedMs, tookMs: endedMs - begunMs };
+  /** A recheck that a replica has missed is followed by the shorter pause. */
+  done(
+    { situation }: Recheck,
+    run: { readonly begunMs: number; readonly endedMs: number; readonly hadAllReplicas: boolean },
+  ): void {
+    const { begunMs, endedMs, hadAllReplicas } = run;
+    this.#last = { situation: hadAllReplicas ? situation : '', endedMs, tookMs: endedMs - begunMs };
   }
 }
 

@@ -250,7 +250,9 @@ export class Verifier {
     const endedMs = clock.monotonicMs();
     if (report === null || (await this.#needsMoreReplicas(round, report))) return;
     round.signal.throwIfAborted();
-    if (recheck !== null) this.#rechecks.done(recheck, begunMs, endedMs);
+    const ready = round.peers.filter(mayBeCompared);
+    const hadAllReplicas = ready.every(({ id }) => report.nodes.includes(id));
+    if (recheck !== null) this.#rechecks.done(recheck, { begunMs, endedMs, hadAllReplicas });
     const isSupported = await this.#recordDisputes(round, report, scope);
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     const { disputes } = this.#saved.record;
