@@ -8,7 +8,6 @@ import type { SnapshotCopy } from '../../server/copy/snapshot-files.ts';
 import { bytesOf, metaOf } from '../../server/copy/snapshot-manifest.ts';
 import { CloneDonor } from './clone-donor.ts';
 import type { Donation } from './core/donor-choice.ts';
-import { ReplicaTrails } from './core/log-holds.ts';
 import { canPeerTakeSnapshot, isAwaited, snapshotBackOffMs } from './core/snapshot-policy.ts';
 import type {
   ReaderPosition,
@@ -20,6 +19,7 @@ import { labelOf } from './core/snapshot-status.ts';
 import { LogCompactor } from './log-compactor.ts';
 import { type LogStart, logStartOf } from './log-start.ts';
 import { RebuildSource } from './rebuild-source.ts';
+import { ReplicaTrails } from './replica-trails.ts';
 import { SnapshotFetcher } from './snapshot-fetcher.ts';
 import { SnapshotJobs } from './snapshot-jobs.ts';
 import { SnapshotMemory } from './snapshot-memory.ts';
@@ -39,7 +39,7 @@ export class SnapshotManager implements SnapshotStore {
   readonly #schedule: SnapshotSchedule;
   readonly #fetcher: SnapshotFetcher;
   readonly #compactor: LogCompactor;
-  readonly #trails = new ReplicaTrails();
+  readonly #trails: ReplicaTrails;
   readonly #closing = new AbortController();
   #polling: Promise<void> = Promise.resolve();
   #freeBytes: number | null = null;
@@ -52,6 +52,7 @@ export class SnapshotManager implements SnapshotStore {
     this.#jobs = jobs;
     this.#fetcher = new SnapshotFetcher(parts, memory);
     this.#compactor = new LogCompactor(parts, memory);
+    this.#trails = new ReplicaTrails(parts);
     this.rebuilds = new RebuildSource(parts, memory, jobs);
     this.donor = new CloneDonor(parts, memory, () => this.#schedule.cloneFault);
     this.#schedule = new SnapshotSchedule(parts, {
@@ -208,7 +209,7 @@ export class SnapshotManager implements SnapshotStore {
   async #poll(peers: readonly SnapshotPeer[]): Promise<void> {
     const { raft, replicas, storage } = this.#parts;
     if (!canPeerTakeSnapshot(peers, raft.status.leaderId !== null)) this.#memory.requireIndex(0);
-    for (const replica of this.#trails.observe(replicas())) this.holdFor(replica);
+    for (const replica of await this.#trails.observe(replicas())) this.holdFor(replica);
     this.donor.poll();
     await storage.refresh();
     await this.rebuilds.tidy(peers);

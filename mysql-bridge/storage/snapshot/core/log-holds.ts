@@ -12,7 +12,6 @@ const progressPolls = 12;
 const readerAwayMsMax = 3 * 24 * 3_600_000;
 const readersMax = 100;
 const backupSilenceMsMax = 15 * 60_000;
-const trailPolls = 60;
 /** A new snapshot waits for its reader this many times as long as it took. */
 const claimFactor = 10;
 
@@ -172,26 +171,6 @@ export function snapshotClaim(snapshot: TimedSnapshot, nowMs: number): HoldClaim
 /** The index of the snapshot that a backup is copying; null if there is none. */
 export function copiedBy({ snapshotIndex, seenAt }: ReaderPosition, nowMs: number): number | null {
   return nowMs - Date.parse(seenAt) < backupSilenceMsMax ? (snapshotIndex ?? null) : null;
-}
-
-/**
- * Tracks the index that was sent to each external replica a few minutes ago. After a restart, a
- * replica requests again what it had received but not applied.
- */
-export class ReplicaTrails {
-  #trails = new Map<string, readonly number[]>();
-
-  observe(
-    sent: readonly Omit<ReaderPosition, 'seenAt'>[],
-  ): readonly Omit<ReaderPosition, 'seenAt'>[] {
-    this.#trails = new Map(
-      sent.map(({ name, index }) => [
-        name,
-        [...(this.#trails.get(name) ?? []), index].slice(-trailPolls),
-      ]),
-    );
-    return [...this.#trails].map(([name, trail]) => ({ name, index: Math.min(...trail) }));
-  }
 }
 
 /** Whether a claim on `bytes` of the log is within the limits. */

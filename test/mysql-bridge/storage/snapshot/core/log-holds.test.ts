@@ -4,7 +4,6 @@ import {
   joinReaders,
   MemberHolds,
   oldestHold,
-  ReplicaTrails,
   witnessHold,
 } from '../../../../../mysql-bridge/storage/snapshot/core/log-holds.ts';
 import { reportingPeer } from './reporting-peer.ts';
@@ -183,17 +182,6 @@ test('the newest position of a reader counts for three days', () => {
   expect(joinReaders([at(3)], on(9, 3))).toEqual([at(3)]);
   expect(joinReaders([at(9), at(2)], on(3))).toEqual([at(2)]);
   expect(joinReaders([at(9)], on(3))).toEqual([{ ...at(9), seenAt: at(3).seenAt }]);
-});
-
-test('a replica holds what was sent to it in the last five minutes', () => {
-  const trails = new ReplicaTrails();
-
-  const held = Array.from(
-    { length: 100 },
-    (_, index) => trails.observe([{ name: 'replica 7', index }])[0]?.index,
-  );
-
-  expect([held[59], held[99]]).toEqual([0, 40]);
 });
 
 test.each([
