@@ -47,7 +47,9 @@ export async function removeRun(run: RunIdentity): Promise<void> {
   await eventually(
     async () => {
       await removeOnce(run);
-      return (await remainsOf(run)).length === 0 || null;
+      const remains = await remainsOf(run);
+      if (remains.length > 0) throw new Error(`these remain: ${remains.join(', ')}`);
+      return true;
     },
     `nothing is left of ${run.name}`,
     removalMsMax,
