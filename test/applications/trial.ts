@@ -51,7 +51,7 @@ async function main(names: readonly string[]): Promise<void> {
 }
 
 async function compareNodes(cluster: BinraftCluster): Promise<void> {
-  await replicasCatchUp(cluster);
+  await cluster.caughtUp(slowStepMsMax);
   const check = [binraft, 'check', '--admin', String(cluster.node('n1').adminPort)];
   const { stdout } = await promisify(execFile)(process.execPath, check, { timeout: slowStepMsMax });
   terminal.line(stdout.trimEnd());
@@ -74,18 +74,8 @@ async function install(cluster: BinraftCluster, names: readonly string[]): Promi
     installations.set(application.name, await application.install(administrator));
     terminal.line(`${application.name} is installed`);
   }
-  await replicasCatchUp(cluster);
+  await cluster.caughtUp(slowStepMsMax);
   return [...installations].map(([name, installation]) => new User(name, installation));
-}
-
-async function replicasCatchUp(cluster: BinraftCluster): Promise<void> {
-  const { commitIndex } = (await cluster.leader()).raft;
-  for (const { id } of cluster.nodes)
-    await eventually(
-      async () => (await cluster.nodeStatus(id)).mysql.appliedIndex >= commitIndex || null,
-      `${id} has caught up`,
-      slowStepMsMax,
-    );
 }
 
 /** On a slow machine the target can be too far behind for a moment, and is refused. */

@@ -49,7 +49,7 @@ export function clusterSite(cluster: BinraftCluster): Site {
       });
       for (const sql of statements) await administrator.query(sql);
       await administrator.end();
-      await cluster.settled();
+      await cluster.caughtUp();
     },
     async interrupt() {
       await cluster.transfer(null);

@@ -310,7 +310,7 @@ export class BinraftCluster implements AsyncDisposable {
 
   /**
    * Waits until one node is primary, all others are its replicas, and everything committed is
-   * applied everywhere.
+   * applied everywhere. That is rarely so while a client writes; `caughtUp` is for that case.
    */
   async settled(): Promise<readonly NodeStatus[]> {
     return await eventually(async () => {
@@ -320,6 +320,16 @@ export class BinraftCluster implements AsyncDisposable {
       );
       return statuses.length === this.nodes.length && isSettled(statuses) ? statuses : null;
     }, 'all nodes are settled');
+  }
+
+  /** Waits until every node has applied what is committed now. */
+  async caughtUp(timeoutMs?: number): Promise<void> {
+    const { commitIndex } = (await this.leader()).raft;
+    for (const { id } of this.nodes) {
+      const hasApplied = async (): Promise<true | null> =>
+        (await this.nodeStatus(id)).mysql.appliedIndex >= commitIndex || null;
+      await eventually(hasApplied, `${id} has caught up`, timeoutMs);
+    }
   }
 
   /** Requests a switchover through the first node, once that node knows the leader. */
