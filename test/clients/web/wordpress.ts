@@ -5,6 +5,8 @@ import type { WebApplication } from './application.ts';
 
 const author = { name: 'ann', password: 'ann and bob 7' };
 const posts = '/index.php?rest_route=/wp/v2/posts';
+/** The front page sorts by date. A post of now could tie with the one that `install` writes. */
+const postDate = '2020-01-02T03:04:05';
 
 export const wordpress: WebApplication = {
   name: 'WordPress',
@@ -31,7 +33,7 @@ export const wordpress: WebApplication = {
     const editor = await browser.get('/wp-admin/post-new.php');
     const [, nonce] = /createNonceMiddleware\( "(\w+)" \)/.exec(editor.html) ?? [];
     if (nonce === undefined) return { ...editor, problem: editor.problem ?? 'no editor' };
-    const post = { title: text, content: `${text} 🐬`, status: 'publish' };
+    const post = { title: text, content: `${text} 🐬`, status: 'publish', date: postDate };
     return await browser.post(`${posts}&_wpnonce=${nonce}`, post);
   },
   read: (browser) => browser.get('/'),
