@@ -41,8 +41,15 @@ export class LogFlood {
   readonly #flowing: Promise<unknown>;
   /** When each MiB was acknowledged. */
   readonly #writtenAtMs: number[] = [];
+  readonly #beforeWrite: () => Promise<void>;
 
-  constructor(connect: () => Promise<Connection>, mebibytesPerSecond: number, sessions: number) {
+  constructor(
+    connect: () => Promise<Connection>,
+    mebibytesPerSecond: number,
+    sessions: number,
+    beforeWrite: () => Promise<void> = () => Promise.resolve(),
+  ) {
+    this.#beforeWrite = beforeWrite;
     const eachMs = (1000 * sessions) / mebibytesPerSecond;
     this.#flowing = Promise.all(
       Array.from({ length: sessions }, (_, session) => this.#flow(connect, eachMs, session + 1)),
@@ -94,6 +101,7 @@ export class LogFlood {
     };
     for (let dueMs = performance.now(); !this.#stop.signal.aborted; dueMs += eachMs) {
       await delay(Math.max(0, dueMs - performance.now()));
+      await this.#beforeWrite();
       await eventually(write, 'the log grows');
       this.#writtenAtMs.push(performance.now());
     }

@@ -8,6 +8,7 @@ import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import { restoreCloneRate } from '../site/cluster-files.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
+import { consumerPace } from './consumer-pace.ts';
 import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 
 // A machine dies for good, and an empty one takes its place under a new name, by `binraft replace`.
@@ -86,7 +87,7 @@ async function runAdminCommand(site: FaultSite, old: string, newcomer: FaultNode
 /** Floods the log until the newcomer has its clone, and kills the donor on the way. */
 async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
   const connect = async () => await appSession(site, (await servingLeader(site)).id);
-  const flood = new LogFlood(connect, writtenMiBPerSecond, sessions);
+  const flood = new LogFlood(connect, writtenMiBPerSecond, sessions, consumerPace(site));
   const donorPast = (bytes: number): Promise<string> =>
     eventually(async () => {
       const fetching = (await site.status(id))?.snapshots?.fetching;
