@@ -8,7 +8,7 @@ import { isDead, kill, lifeOf } from '../../support/processes.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { peopleVariants } from './catalogue.ts';
 import { schemaChanges } from './schema-changes.ts';
-import { appSession, repeat, stormFault } from './sql-faults.ts';
+import { appSession, leaderSession, repeat, stormFault } from './sql-faults.ts';
 
 // Everyday work of database users that can disturb a cluster, done with the application's account.
 
@@ -19,9 +19,7 @@ export const people: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = peopleVariants.find((name) => name === strike.variant);
     if (variant === undefined) throw new Error(`no such variant: ${strike.variant}`);
-    const leader = await servingLeader(strike.site);
-    await makeDatabase(strike.site, leader);
-    return await strikes[variant](strike, leader);
+    return await strikes[variant](strike, await makeDatabase(strike.site));
   },
 };
 
@@ -39,16 +37,16 @@ const strikes: Readonly<
 /** Changes tables that have no primary key. */
 export const keyless: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
-    const leader = await servingLeader(strike.site);
-    await makeDatabase(strike.site, leader);
-    return await useKeylessTables(strike, leader);
+    return await useKeylessTables(strike, await makeDatabase(strike.site));
   },
 };
 
-async function makeDatabase(site: FaultSite, leader: ServingLeader): Promise<void> {
-  const session = await appSession(site, leader.id);
-  await session.query(`CREATE DATABASE IF NOT EXISTS ${database}`);
+/** Returns the leader that has created it. */
+async function makeDatabase(site: FaultSite): Promise<ServingLeader> {
+  const statement = `CREATE DATABASE IF NOT EXISTS ${database}`;
+  const { leader, session } = await leaderSession(site, statement);
   session.destroy();
+  return leader;
 }
 
 const readTable = `${database}.looked_at`;

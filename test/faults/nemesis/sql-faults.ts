@@ -3,7 +3,7 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { loginTimeoutMs } from '../../../cli/fault-test/nemesis/clone.ts';
 import type { Observation, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
 import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
-import type { ServingLeader } from '../../../cli/scratch/serving-leader.ts';
+import { type ServingLeader, servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 
@@ -106,6 +106,28 @@ export async function appSession(site: FaultSite, id: string): Promise<Connectio
   // Errors of an idle session surface at the next statement.
   session.on('error', () => undefined);
   return session;
+}
+
+/**
+ * Opens a session on the leader, and runs a statement that does no harm if it is repeated. It tries
+ * again if that fails, because an overlapping fault may change the leader meanwhile.
+ */
+export async function leaderSession(
+  site: FaultSite,
+  statement: string,
+): Promise<{ readonly leader: ServingLeader; readonly session: Connection }> {
+  const open = async () => {
+    const leader = await servingLeader(site);
+    const session = await appSession(site, leader.id);
+    try {
+      await session.query(statement);
+      return { leader, session };
+    } catch (thrown) {
+      session.destroy();
+      throw thrown;
+    }
+  };
+  return await eventually(open, `the leader runs ${statement}`, seenMs);
 }
 
 export function nodeOf(site: FaultSite, id: string): FaultNode {

@@ -10,6 +10,7 @@ import { sqlVariants } from './catalogue.ts';
 import { rogueFollower, rogueLeader, rogueThatLeaves } from './rogue-replica.ts';
 import {
   appSession,
+  leaderSession,
   nodeOf,
   randomFollower,
   repeat,
@@ -182,9 +183,8 @@ async function writableFollower(
 }
 
 /** The server must refuse engines whose changes would survive a cut of the binlog. */
-async function otherEngine(strike: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
-  const session = await appSession(strike.site, leader.id);
-  await session.query(engineDatabase);
+async function otherEngine(strike: Strike<FaultSite>): Promise<StruckFault> {
+  const { leader, session } = await leaderSession(strike.site, engineDatabase);
   return await refused(strike, {
     session,
     // The proxy turns the engines that store rows into InnoDB.
@@ -210,9 +210,10 @@ async function otherEngineByAdmin(
 }
 
 /** A prepared transaction would keep its locks through every failover. */
-async function xaRefused(strike: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
+async function xaRefused(strike: Strike<FaultSite>): Promise<StruckFault> {
+  const { leader, session } = await leaderSession(strike.site, 'DO 0');
   return await refused(strike, {
-    session: await appSession(strike.site, leader.id),
+    session,
     statements: ["XA START 'x'", "/* a comment */ xa begin 'x'", 'XA RECOVER'],
     errno: notSupported,
     detail: `XA is refused on the port of ${leader.id}`,
