@@ -116,10 +116,7 @@ const upkeep = {
 } as const satisfies Record<string, TaskRate>;
 
 export type TaskName =
-  | keyof typeof alarms
-  | keyof typeof replication
-  | keyof typeof loggedState
-  | keyof typeof upkeep;
+  keyof typeof alarms | keyof typeof replication | keyof typeof loggedState | keyof typeof upkeep;
 
 /**
  * The periodic work of a node's main thread, which `scheduler.ts` runs. Raft's ticks, the

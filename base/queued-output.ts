@@ -85,7 +85,7 @@ export class QueuedOutput {
       sleep(retryMs);
     }
     this.#state = 'writing';
-    for (let waitedMs = 0; waitedMs < exitWaitMs && this.#advance(); ) {
+    for (let waitedMs = 0; waitedMs < exitWaitMs && this.#advance();) {
       if (this.#writeNow()) continue;
       sleep(retryMs);
       waitedMs += retryMs;

@@ -50,8 +50,7 @@ const schedulers = new WeakMap<Clock, Scheduler>();
 
 /** All parts of a node have the same clock, and so the same scheduler. */
 function schedulerOf(clock: Clock): Scheduler {
-  const scheduler = schedulers.get(clock) ?? new Scheduler(clock);
-  schedulers.set(clock, scheduler);
+  const scheduler = schedulers.getOrInsertComputed(clock, () => new Scheduler(clock));
   return scheduler;
 }
 

@@ -35,7 +35,7 @@ const faultStatus = {
 export async function serveUnary(options: UnaryServerOptions): Promise<Http2Server> {
   const server = createServer({ settings: { initialWindowSize: windowBytes } });
   server.on('session', (session) => session.setLocalWindowSize(windowBytes));
-  server.on('stream', (stream, headers) => accept(stream, headers, options));
+  server.on('stream', (stream: ServerHttp2Stream, headers) => accept(stream, headers, options));
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   server.once('error', reject);
   server.listen(options.port, '127.0.0.1', resolve);

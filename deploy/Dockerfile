@@ -12,6 +12,8 @@ FROM mysql:9.7 AS shell
 
 FROM mysql:${MYSQL}
 COPY --from=shell /usr/libexec/mysqlsh/mysqlbinlog /usr/bin/mysqlbinlog
+# Node.js needs libatomic.
+RUN ldconfig -p | grep -q libatomic || { microdnf install -y libatomic && microdnf clean all; }
 ARG TARGETARCH
 ADD binraft-*-linux-${TARGETARCH:-amd64}.tar.gz /opt/
 RUN set -- /opt/binraft-* \

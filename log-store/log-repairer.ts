@@ -109,7 +109,7 @@ export class LogRepairer {
   /** Repairs these committed entries as a read would. But a failure does not end the store. */
   async isReadable(first: LogIndex, last: LogIndex): Promise<boolean> {
     try {
-      for (let next = first; next <= last; ) {
+      for (let next = first; next <= last;) {
         const entries = await this.read({ first: next, last, bytesMax: chunkBytesMax });
         next = logIndex(next + entries.length);
       }

@@ -65,7 +65,7 @@ function applyEdit(edit: VarintReader, live: Set<number>): void {
 /** Yields the complete records of a log file. An unfinished last record is ignored. */
 function* logRecords(bytes: Uint8Array): Generator<Uint8Array> {
   let parts: Uint8Array[] = [];
-  for (let offset = 0; offset + fragmentHeaderLength <= bytes.length; ) {
+  for (let offset = 0; offset + fragmentHeaderLength <= bytes.length;) {
     const leftInBlock = logBlockLength - (offset % logBlockLength);
     if (leftInBlock < fragmentHeaderLength) {
       offset += leftInBlock;

@@ -91,7 +91,7 @@ async function checkTail(
   range: { readonly from: LogIndex; readonly lastIndex: LogIndex },
 ): Promise<void> {
   let previous: DecodedRecord | undefined;
-  for (let first = range.from; first <= range.lastIndex; ) {
+  for (let first = range.from; first <= range.lastIndex;) {
     const records = await reader.range({
       first,
       last: range.lastIndex,

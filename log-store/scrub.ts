@@ -57,7 +57,7 @@ export async function scrubTables(paths: readonly string[], pace: Pace): Promise
  * Chunks overlap by one record, so the checksum chain is also checked between them.
  */
 export async function scrubRecords(options: ScrubRecordsOptions): Promise<void> {
-  for (let { first } = options; ; ) {
+  for (let { first } = options; ;) {
     const end = Math.min(options.last, options.lastHeld());
     first = logIndex(Math.max(first, options.firstHeld()));
     if (first >= end) return;
@@ -84,7 +84,7 @@ export async function keepScrubbing(
   repairer: Pick<LogRepairer, 'hasDamage'>,
   pass: () => Promise<number>,
 ): Promise<never> {
-  for (let pauseMs = 0; ; ) {
+  for (let pauseMs = 0; ;) {
     await clock.delay(Math.min(Math.max(pauseMs, passPauseMsMin), passPauseMsMax), { signal });
     const bytes = await pass();
     pauseMs = repairer.hasDamage ? 0 : bytes / averageBytesPerMs;

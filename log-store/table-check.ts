@@ -121,7 +121,7 @@ async function findBlockFault(
   entries: readonly IndexEntry[],
   size: number,
 ): Promise<TableFault | null> {
-  for (let start = 0; start < entries.length; ) {
+  for (let start = 0; start < entries.length;) {
     const run = neighbours(entries, start);
     const fault = await findRunFault(file, run, size);
     if (fault !== null) {

@@ -28,7 +28,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5
@@ -43,7 +43,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Partitions need network namespaces, and power cuts need loop devices.
       options: --init --privileged --volume /dev:/dev --sysctl net.ipv6.conf.all.disable_ipv6=0
     strategy:

@@ -89,7 +89,7 @@ function measureDelay(turn: Turn, setup: ChangesSetup, measure: string): Promise
     await consumer.untilRows(warmUpRows, signal);
     await setup.settle();
     let rows = warmUpRows;
-    for (const endMs = clock.monotonicMs() + 2000 * setup.seconds; clock.monotonicMs() < endMs; ) {
+    for (const endMs = clock.monotonicMs() + 2000 * setup.seconds; clock.monotonicMs() < endMs;) {
       await query(`INSERT INTO orders (sent_ms) VALUES (${clock.monotonicMs()})`);
       rows += 1;
       await clock.delay(pauseMs, { signal });

@@ -16,7 +16,7 @@ export async function followOn(port: number, path: string): Promise<Server> {
       answer.writeUIntBE(length, 0, lengthBytes);
       leader.write(answer);
     });
-    leader.on('data', (bytes) => file.append(bytes));
+    leader.on('data', (bytes: Buffer) => file.append(bytes));
   });
   server.listen(port, '127.0.0.1');
   await once(server, 'listening');
@@ -42,7 +42,7 @@ export class ByteQuorum implements Disposable {
     this.#file = new SyncedFile(path, (length) => this.#recordLength(0, length));
     for (const [index, follower] of followers.entries()) {
       let rest: Buffer = Buffer.alloc(0);
-      follower.on('data', (bytes) => {
+      follower.on('data', (bytes: Buffer) => {
         rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes]);
         const whole = rest.length - (rest.length % lengthBytes);
         if (whole === 0) return;

@@ -79,7 +79,7 @@ export async function convertAccounts(
   }));
   // A view needs its definer, and a grant needs its view. A view may also need a grant on another.
   let failed = await runSteps([...steps, ...programs], connection);
-  for (let before = Number.POSITIVE_INFINITY; failed.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; failed.length < before;) {
     before = failed.length;
     failed = await runSteps(failed, connection);
   }

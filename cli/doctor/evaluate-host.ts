@@ -36,8 +36,7 @@ export interface DiskFact {
 
 /** The ports of this host's own node. */
 export type PortsFact =
-  | { readonly kind: 'free' | 'used-by-node' }
-  | { readonly kind: 'fault'; readonly reason: string };
+  { readonly kind: 'free' | 'used-by-node' } | { readonly kind: 'fault'; readonly reason: string };
 
 /** The resources that the node needs according to its settings. */
 export interface HostNeeds extends NodeSizes {

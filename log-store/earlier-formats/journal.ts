@@ -94,7 +94,7 @@ function decodeFrames(journal: Buffer, salt: number, after: number): Frame[] {
 
 function decodeOperations(frame: Buffer): BatchOperation[] {
   const operations: BatchOperation[] = [];
-  for (let at = headerBytes; at < frame.length; ) {
+  for (let at = headerBytes; at < frame.length;) {
     const keyAt = at + operationHeaderBytes;
     const valueAt = keyAt + frame.readUInt8(at);
     const valueBytes = frame.readUInt32LE(at + 1);

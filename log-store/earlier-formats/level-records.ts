@@ -24,7 +24,7 @@ export async function* readLevelRecords(
     highWaterMarkBytes: Math.min(Math.max(range.bytesMax, chunkBytesMin), chunkBytesMax),
   });
   try {
-    for (let left = range.last - range.first + 1; left > 0; ) {
+    for (let left = range.last - range.first + 1; left > 0;) {
       const values = await iterator.nextv(Math.min(chunkRecordsMax, left));
       if (values.length === 0) return;
       yield values;

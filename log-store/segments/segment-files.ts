@@ -47,7 +47,7 @@ export class SegmentFiles {
     const path = this.pathOf(number);
     await using file = await withDescriptor(() => open(path, 'r')).catch(refuseIfGone(path));
     const bytes = Buffer.allocUnsafeSlow(end - start);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const { bytesRead } = await file.read(bytes, done, bytes.length - done, start + done);
       if (bytesRead === 0) throw tooShort(path, { bytes: start + done, expected: end });
       done += bytesRead;
@@ -58,7 +58,7 @@ export class SegmentFiles {
   /** Durably replaces damaged bytes. */
   async overwrite(number: number, start: number, bytes: Uint8Array): Promise<void> {
     await using file = await withDescriptor(() => open(this.pathOf(number), 'r+'));
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += (await file.write(bytes, done, bytes.length - done, start + done)).bytesWritten;
     await file.datasync();
   }

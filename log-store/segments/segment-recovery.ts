@@ -42,7 +42,7 @@ export async function recoverSegments(
   files: SegmentFiles,
   { checkState, repair }: RecoveryOptions,
 ): Promise<Recovered> {
-  for (let repairedSequence = 0; ; ) {
+  for (let repairedSequence = 0; ;) {
     const { contents, stored } = await loadCheckpoint(engine, files);
     const replay: SegmentReplay = { contents, broken: null };
     try {
@@ -140,7 +140,7 @@ function nextBatch(contents: SegmentContents, bytes: Buffer, offset: number): Du
   const headerBytes = batchHeaderLength(bytes, offset) ?? 0;
   const entries: Entry[] = [];
   let checksum: number | null = null;
-  for (let at = offset + headerBytes; entries.length < entryCount; ) {
+  for (let at = offset + headerBytes; entries.length < entryCount;) {
     const stored = bytes.subarray(at, at + recordLengthAt(bytes, at));
     const result = decodeRecord(
       stored,

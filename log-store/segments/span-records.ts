@@ -13,7 +13,7 @@ import type { Span } from './segment-index.ts';
 export function recordsOf(bytes: Buffer, span: Span, first: LogIndex): Uint8Array[] {
   const records: Uint8Array[] = [];
   const recordAt = (at: number): Uint8Array => bytes.subarray(at, at + recordLengthAt(bytes, at));
-  for (let [index, offset]: [number, number] = [span.firstIndex, 0]; index <= span.lastIndex; ) {
+  for (let [index, offset]: [number, number] = [span.firstIndex, 0]; index <= span.lastIndex;) {
     const headerLength = batchHeaderLength(bytes, offset);
     if (headerLength !== null) {
       offset += headerLength;

@@ -135,7 +135,7 @@ async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   let block: Uint8Array = new Uint8Array(blockBytes);
   let filled = 0;
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const fitting = chunk.subarray(at, at + blockBytes - filled);
       block.set(fitting, filled);
       at += fitting.length;
@@ -186,7 +186,7 @@ function storedCopy(store: ObjectStore, manifest: SnapshotManifest): SnapshotCop
     manifest,
     async *read(file, from) {
       const extent = extents[file] ?? { start: 0, end: 0 };
-      for (let at = extent.start + from; at < extent.end; ) {
+      for (let at = extent.start + from; at < extent.end;) {
         const block = Math.floor(at / blockBytes);
         const bytes = await blockAt(block);
         const lastAhead = Math.min(block + blocksAtOnce, Math.ceil(total / blockBytes)) - 1;

@@ -140,7 +140,7 @@ class TransactionContent implements EventSink {
   }
 
   push(events: Uint8Array): void {
-    for (let at = 0; at < events.length; ) at += this.#scanner.push(events.subarray(at));
+    for (let at = 0; at < events.length;) at += this.#scanner.push(events.subarray(at));
   }
 
   onEventStart({ eventSize }: EventHeader): number {

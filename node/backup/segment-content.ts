@@ -82,7 +82,7 @@ export async function readParts(
   const entries: Entry[] = [];
   let damage: string | null = null;
   let previous = '';
-  for (let offset = 0; offset < bytesWanted && damage === null; ) {
+  for (let offset = 0; offset < bytesWanted && damage === null;) {
     const name = partName(first, offset);
     const stored = await store.get(name);
     if (stored === null) {

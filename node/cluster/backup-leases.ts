@@ -23,8 +23,7 @@ interface Lease extends BackupRecord {
 }
 
 export type LeaseAnswer =
-  | { readonly outcome: 'granted' }
-  | { readonly outcome: 'held'; readonly holder: BackupReport };
+  { readonly outcome: 'granted' } | { readonly outcome: 'held'; readonly holder: BackupReport };
 
 /**
  * The backup processes that report to this node, one for each target. The lease keeps a second

@@ -82,7 +82,7 @@ export class IsolationWatch {
     signal.addEventListener('abort', stopTimer);
     // The other nodes may still be starting, and early clients wait for them.
     if (this.#lastLeaderId === null) await clock.delay(config.proxy.failoverWaitMs, { signal });
-    for (let failedChecks = 0; ; ) {
+    for (let failedChecks = 0; ;) {
       await clock.delay(this.#electionMs, { signal });
       const cluster = await peers.status();
       signal.throwIfAborted();

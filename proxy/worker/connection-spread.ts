@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { MessageChannel, type MessagePort, type Transferable } from 'node:worker_threads';
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { type PortName, portNames } from '../options.ts';
 
 /** What one worker needs to pass connections to the others. */
@@ -80,10 +80,10 @@ export class ConnectionSpread {
     }
   }
 
-  /** Early releases of Node.js 24 cannot transfer a socket, and their types do not know of it. */
+  /** Node.js refuses to transfer a socket that has been closed or read. */
   #pass(worker: number, passed: PassedConnection): boolean {
     try {
-      this.#channels[worker]?.postMessage(passed, [passed.socket as unknown as Transferable]);
+      this.#channels[worker]?.postMessage(passed, [passed.socket]);
       return true;
     } catch {
       return false;

@@ -168,7 +168,7 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
       return;
     }
     this.#certificate = shown === undefined ? null : namesOf(shown.raw);
-    secured.on('data', (bytes) => {
+    secured.on('data', (bytes: Buffer) => {
       for (const effect of this.#login?.fromClient(bytes) ?? []) this.#carryOut(effect);
     });
     if (this.isPaused) secured.pause();

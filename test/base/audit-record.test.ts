@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { auditLines } from '../../base/audit-record.ts';
 import { parseAuditLines } from '../support/audit-lines.ts';
 
 const who = { port: 'binlog', session: null, client: '10.0.0.9:5', outcome: 'failed' } as const;
 
-test('no cut leaves half of a character, and the parts of a statement make the whole', () => {
-  fc.assert(
+test('no cut leaves half of a character, and the parts of a statement make the whole', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -3, max: 3 }), (offset) => {
       const name = `${'a'.repeat(127 + offset)}😀😀`;
       const statement = `${'a'.repeat(6999 + offset)}${'😀'.repeat(4000)}`;

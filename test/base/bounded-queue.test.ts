@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BoundedQueue } from '../../base/bounded-queue.ts';
 import { mustReach } from '../support/must-reach.ts';
@@ -9,9 +9,9 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'clear' as const }) },
 );
 
-test('the queue behaves like an array that refuses to grow past its maximum', () => {
+test('the queue behaves like an array that refuses to grow past its maximum', async () => {
   const reach = mustReach({ pushed: 50, shifted: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 8 }),
       fc.array(step, { maxLength: 60 }),

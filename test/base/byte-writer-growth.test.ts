@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 
-test('a writer that outgrows its first buffer loses nothing, whatever field makes it grow', () => {
-  fc.assert(
+test('a writer that outgrows its first buffer loses nothing, whatever field makes it grow', async () => {
+  await fc.assert(
     fc.property(fc.nat(40), fc.nat(6), (filler, field) => {
       const writer = new ByteWriter(8).zeros(filler);
       writeField(writer, field);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   ByteReader,
@@ -24,8 +24,8 @@ test('numbers are little-endian, whatever their width', () => {
   ]);
 });
 
-test('every written value is read back unchanged', () => {
-  fc.assert(
+test('every written value is read back unchanged', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(0xffffffff),
       fc.nat(2 ** 48 - 1),
@@ -68,8 +68,8 @@ test.each([
   expect(new ByteReader(bytes).lengthEncodedInteger()).toBe(value);
 });
 
-test('length-encoded text is UTF-8, for any length and any mix of characters', () => {
-  fc.assert(
+test('length-encoded text is UTF-8, for any length and any mix of characters', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(70),
       fc.string({ unit: 'grapheme', maxLength: 20 }),
@@ -84,7 +84,7 @@ test('length-encoded text is UTF-8, for any length and any mix of characters', (
   );
 });
 
-test('no input makes a read go past its end, hang, or throw anything but BytesError', () => {
+test('no input makes a read go past its end, hang, or throw anything but BytesError', async () => {
   const reads: readonly ((reader: ByteReader) => unknown)[] = [
     (reader) => reader.u8(),
     (reader) => reader.u16(),
@@ -99,7 +99,7 @@ test('no input makes a read go past its end, hang, or throw anything but BytesEr
   ];
   const order = fc.array(fc.nat(reads.length - 1), { minLength: 1 });
   const reach = mustReach({ read: 5, refused: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), order, (bytes, choices) => {
       const reader = new ByteReader(bytes);
       try {
@@ -130,8 +130,8 @@ test('a view on part of a buffer reads that part', () => {
   expect(() => reader.u8()).toThrow(BytesError);
 });
 
-test('bytes are concatenated and compared like strings', () => {
-  fc.assert(
+test('bytes are concatenated and compared like strings', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme' })), (parts) => {
       const joined = concatBytes(parts.map(utf8));
       expect(fromUtf8(joined)).toBe(parts.join(''));

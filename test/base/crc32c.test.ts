@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -15,8 +15,8 @@ test.each([
   expect(crc32c(bytes)).toBe(expected);
 });
 
-test('equals the bit-by-bit definition for any bytes', () => {
-  fc.assert(
+test('equals the bit-by-bit definition for any bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       expect(crc32c(bytes)).toBe(bitByBit(bytes));
     }),
@@ -31,8 +31,8 @@ test('equals the definition for long views at any alignment', () => {
   }
 });
 
-test('can be continued from any split point', () => {
-  fc.assert(
+test('can be continued from any split point', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
       expect(crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut)))).toBe(crc32c(bytes));
     }),

@@ -68,7 +68,7 @@ describe.each(['plain', 'tls'] as const)('a %s socket that bypasses the streams'
     const sizes = [1, 700, 5000, 3, 70_000, 40, 3_000_000];
     const sent = Array.from({ length: 70 }, (_, nth) => randomBytes(sizes[nth % 7] ?? 0));
     const received: Uint8Array[] = [];
-    receiver.on('data', (bytes) => {
+    receiver.on('data', (bytes: Buffer) => {
       if (received.push(bytes) % 3 > 0) return;
       receiver.pause();
       void setImmediate().then(() => receiver.resume());

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countOf, cumulative, distributionOf, pooled } from '../../base/distribution.ts';
 
@@ -8,7 +8,7 @@ test('an empty distribution has no points', () => {
   expect(cumulative([], 10)).toEqual([]);
 });
 
-test('pooled distributions count what each of them saw', () => {
+test('pooled distributions count what each of them saw', async () => {
   expect(
     pooled([
       [
@@ -25,7 +25,7 @@ test('pooled distributions count what each of them saw', () => {
     [1, 2],
     [3, 3],
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(values, values, (left, right) => {
       const together = pooled([distributionOf(left), distributionOf(right)]);
       expect(together).toEqual(distributionOf([...left, ...right]));
@@ -34,8 +34,8 @@ test('pooled distributions count what each of them saw', () => {
   );
 });
 
-test('a curve of few points keeps both ends and never falls', () => {
-  fc.assert(
+test('a curve of few points keeps both ends and never falls', async () => {
+  await fc.assert(
     fc.property(values, fc.integer({ min: 2, max: 20 }), (list, pointsMax) => {
       const points = cumulative(distributionOf(list), pointsMax);
       expect(points.at(0)?.value).toBe(Math.min(...list));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countBelow, countedBetween, quantileUs } from '../../base/histogram-snapshot.ts';
 import { LatencyHistogram } from '../../base/latency-histogram.ts';
@@ -16,8 +16,8 @@ function counted(durationsUs: readonly number[]): LatencyHistogram {
   return histogram;
 }
 
-test('a quantile is never too small, and too large by at most a sixteenth and the rounding', () => {
-  fc.assert(
+test('a quantile is never too small, and too large by at most a sixteenth and the rounding', async () => {
+  await fc.assert(
     fc.property(
       fc.array(micros, { minLength: 1, maxLength: 200 }),
       anyShare,
@@ -33,8 +33,8 @@ test('a quantile is never too small, and too large by at most a sixteenth and th
   );
 });
 
-test('count and sum are those of the durations', () => {
-  fc.assert(
+test('count and sum are those of the durations', async () => {
+  await fc.assert(
     fc.property(fc.array(micros, { maxLength: 200 }), (durationsUs) => {
       const { count, sumUs, buckets } = counted(durationsUs).snapshot();
       const sum = durationsUs.reduce((total, us) => total + us, 0);
@@ -47,8 +47,8 @@ test('count and sum are those of the durations', () => {
   );
 });
 
-test('what lies between two snapshots is what was recorded between them', () => {
-  fc.assert(
+test('what lies between two snapshots is what was recorded between them', async () => {
+  await fc.assert(
     fc.property(fc.array(micros), fc.array(micros), (earlier, later) => {
       const histogram = counted(earlier);
       const before = histogram.snapshot();
@@ -58,8 +58,8 @@ test('what lies between two snapshots is what was recorded between them', () => 
   );
 });
 
-test('a power of two ends a bucket, so that counts below it are exact', () => {
-  fc.assert(
+test('a power of two ends a bucket, so that counts below it are exact', async () => {
+  await fc.assert(
     fc.property(fc.array(micros), fc.integer({ min: 4, max: 26 }), (durationsUs, power) => {
       // A quarter of a microsecond more than whole: no rounding moves it to the microsecond before.
       const histogram = counted(durationsUs.map((us) => us + 0.25));

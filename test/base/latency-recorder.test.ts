@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countOf } from '../../base/distribution.ts';
 import { LatencyRecorder } from '../../base/latency-recorder.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
 
-test('every latency is counted, and shown within half a percent of what it was', () => {
-  fc.assert(
+test('every latency is counted, and shown within half a percent of what it was', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.double({ min: 0.001, max: 60_000, noNaN: true }), { minLength: 1 }),
       (values) => {

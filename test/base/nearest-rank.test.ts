@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nearestRank } from '../../base/nearest-rank.ts';
 import { anyShare } from '../support/any-share.ts';
@@ -14,8 +14,8 @@ function once(upTo: number): readonly (readonly [number, number])[] {
   return Array.from({ length: upTo }, (_, index) => [index + 1, 1] as const);
 }
 
-test('a quantile is the nearest rank of the sorted values', () => {
-  fc.assert(
+test('a quantile is the nearest rank of the sorted values', async () => {
+  await fc.assert(
     fc.property(counts, anyShare, (pairs, share) => {
       const sorted = pairs.flatMap(([value, count]) => Array<number>(count).fill(value));
       const rank = Math.max(1, Math.ceil(share * sorted.length));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../base/random.ts';
 
@@ -7,8 +7,8 @@ function draws(seed: number, count = 100): number[] {
   return Array.from({ length: count }, () => random.below(0, 1000));
 }
 
-test('the same seed gives the same run, another seed another one', () => {
-  fc.assert(
+test('the same seed gives the same run, another seed another one', async () => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       expect(draws(seed)).toEqual(draws(seed));
       expect(draws(seed)).not.toEqual(draws(seed + 1));
@@ -16,8 +16,8 @@ test('the same seed gives the same run, another seed another one', () => {
   );
 });
 
-test('every draw is a whole number within its bounds, the upper one excluded', () => {
-  fc.assert(
+test('every draw is a whole number within its bounds, the upper one excluded', async () => {
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.integer({ min: -1000, max: 1000 }),

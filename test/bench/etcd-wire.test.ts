@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeStatus, encodePut, encodePutAnswer, encodeStatus } from '../../bench/etcd-wire.ts';
 import { anyBytes } from '../support/any-bytes.ts';
@@ -15,10 +15,10 @@ test('a put is encoded as two length-delimited protobuf fields', () => {
 });
 
 test('a length of more than seven bits takes two bytes, the low ones first', () => {
-  const encoded = encodePut(new Uint8Array(), new Uint8Array(300));
+  const encoded = encodePut(Uint8Array.of(7), new Uint8Array(300));
 
-  expect([...encoded.subarray(0, 5)]).toEqual([0x0a, 0, 0x12, 0xac, 0x02]);
-  expect(encoded).toHaveLength(5 + 300);
+  expect([...encoded.subarray(0, 6)]).toEqual([0x0a, 1, 7, 0x12, 0xac, 0x02]);
+  expect(encoded).toHaveLength(6 + 300);
 });
 
 test('the answer to a put is a header with a revision and a term', () => {
@@ -29,8 +29,8 @@ test('the answer to a put is a header with a revision and a term', () => {
   ]);
 });
 
-test('a status survives encoding and decoding, including 64-bit ids', () => {
-  fc.assert(
+test('a status survives encoding and decoding, including 64-bit ids', async () => {
+  await fc.assert(
     fc.property(
       fc.record({ memberId: uint64, leaderId: uint64, term: uint64, index: uint64 }),
       (status) => {
@@ -49,12 +49,12 @@ test('unknown fields of a status are skipped, and missing numbers are 0', () => 
   expect(decodeStatus(bytes)).toEqual({ memberId: 7n, leaderId: 7n, term: 0n, index: 0n });
 });
 
-test('any bytes decode to a status or null, and a truncated status gives null', () => {
+test('any bytes decode to a status or null, and a truncated status gives null', async () => {
   const valid = fc
     .record({ memberId: uint64, leaderId: uint64, term: uint64, index: uint64 })
     .map(encodeStatus);
   const reach = mustReach({ read: 50, refused: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes(valid, 64), (bytes) => {
       const status = decodeStatus(bytes);
       expect(status === null || typeof status.memberId === 'bigint').toBe(true);

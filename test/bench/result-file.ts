@@ -17,5 +17,5 @@ export function writeResultFile(directory: string, name: string, fields: object)
 
 export function machineWith(versions: Readonly<Record<string, string>>): object {
   const hardware = { cpu: 'any', cores: 2, memoryGiB: 24, syncMs: 0.2 };
-  return { ...hardware, versions: { mysql: '9.7.4', node: '24.24.0', ...versions } };
+  return { ...hardware, versions: { mysql: '9.7.4', node: '26.15.1', ...versions } };
 }

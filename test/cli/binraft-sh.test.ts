@@ -34,19 +34,37 @@ function runWith(nodes: Readonly<Record<string, string>>): {
   return spawnSync('/bin/sh', args, { env: { PATH }, encoding: 'utf8' });
 }
 
-test('a Node that is too old gives a one-line error that says what to do', () => {
-  const { status, stdout, stderr } = runWith({ bin: 'v18.19.0' });
-  expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
-  expect(stderr).toMatch(/^binraft: needs Node 24\.12 or newer, this one is v18\.19\.0\. .*\n$/);
+test.each(['v18.19.0', 'v24.24.0', 'v26.5.0'])(
+  'Node %s gives a one-line error that says what to do',
+  (version) => {
+    const { status, stdout, stderr } = runWith({ bin: version });
+    expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
+    expect(stderr).toMatch(
+      new RegExp(`^binraft: needs Node 26.6 or newer, this one is ${version}. .*\n$`),
+    );
+  },
+);
+
+test('a Node that lacks libatomic names the package to install', () => {
+  const location = join(directory.path, 'app/node_modules/node/bin');
+  mkdirSync(location, { recursive: true });
+  const refusal =
+    'node: error while loading shared libraries: libatomic.so.1: cannot open shared object file';
+  writeFileSync(join(location, 'node'), `#!/bin/sh\necho '${refusal}' >&2; exit 127\n`, {
+    mode: 0o755,
+  });
+  const { status, stderr } = runWith({ bin: 'v24.24.0' });
+  expect(status).toBe(1);
+  expect(stderr).toMatch(/^binraft: Node\.js needs the library libatomic.*install libatomic1.*\n$/);
 });
 
 test('the Node of the package is preferred to that of the machine', () => {
   const { status, stdout } = runWith({
     bin: 'v18.19.0',
-    'app/node_modules/node/bin': 'v24.21.0',
+    'app/node_modules/node/bin': 'v26.6.0',
   });
   expect(status).toBe(0);
-  expect(stdout).toBe(`v24.21.0 runs ${directory.path}/app/dist/cli/main.js status\n`);
+  expect(stdout).toBe(`v26.6.0 runs ${directory.path}/app/dist/cli/main.js status\n`);
 });
 
 test('a package whose Node does not run on this host says so, and does not point to npm', () => {

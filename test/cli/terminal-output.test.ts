@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { paintOf } from '../../base/paint.ts';
 import { wrap } from '../../cli/text/status-text.ts';
@@ -53,9 +53,9 @@ test('a name cannot add a line to a paragraph', () => {
   expect(wrap(`table ${odd}\nOK`)).toEqual([`table ${shown}\\nOK`]);
 });
 
-test('JSON keeps its values', () => {
+test('JSON keeps its values', async () => {
   const unit = fc.oneof(fc.constantFrom(...odd, '\\', '"', '\n'), fc.string({ unit: 'binary' }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (text) => {
       const value = { [text]: text };
       const output = printed((terminal) => terminal.line(JSON.stringify(value, null, 2)));

@@ -26,6 +26,14 @@ const wrap = String.raw`wrap() {
   printf '#!/bin/sh\nexec /usr/local/mysql/bin/%s "$@"\n' "$(basename "$1")" > "$1"; chmod +x "$1"
 }`;
 
+/** Removes libatomic, and adds a `microdnf` that can install only that library. */
+const withoutLibatomic = String.raw`mkdir /var/cache/libatomic
+  mv /usr/lib/*/libatomic.so.* /var/cache/libatomic; ldconfig
+  printf '%s\n' '#!/bin/sh' 'case "$*" in' '"clean all") ;;' \
+    '"install -y libatomic") cp -a /var/cache/libatomic/* /usr/lib && ldconfig ;;' \
+    '*) exit 1 ;;' esac > /usr/bin/microdnf
+  chmod +x /usr/bin/microdnf`;
+
 /** Like the real images, these have only a few of MySQL's programs on the path, and no `ps`. */
 const mysqlImages: readonly StandIn[] = [
   {
@@ -36,6 +44,7 @@ const mysqlImages: readonly StandIn[] = [
       mkdir /usr/local/mysql; cp -a /in/mysql/bin /in/mysql/lib /in/mysql/share /usr/local/mysql
       for program in sbin/mysqld bin/mysql bin/mysqldump bin/mysql_tzinfo_to_sql; do wrap /usr/$program; done
       rm /bin/ps /bin/ip
+      ${withoutLibatomic}
       groupadd -o -g 999 mysql; useradd -o -r -u 999 -g 999 mysql`,
     instruction: 'VOLUME /var/lib/mysql',
   },

@@ -59,8 +59,8 @@ cached debian unpack_debian containerd containernetworking-plugins docker.io run
 cached conda from_conda kubernetes-{server,node,client}=1.34.3 etcd=3.4.16 coredns=1.8.4 \
   kubernetes-helm=3.19.0 docker-compose minio-server
 cached mysql from_conda mysql-server=8.4.0 mysql-client=8.4.0
-cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy,libaio1,libnuma1,libncurses6,\
-openssl,xz-utils,prometheus,prometheus-alertmanager,rpm
+cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy,libaio1,libatomic1,libnuma1,\
+libncurses6,openssl,xz-utils,prometheus,prometheus-alertmanager,rpm
 cached host-tools download_for_root needrestart rsyslog
 [ $# = 1 ] || cached machine debian_root systemd-sysv,dbus,udev,sudo,e2fsprogs,linux-image-cloud-amd64,\
-cryptsetup-bin,tpm2-tools
+cryptsetup-bin,libatomic1,tpm2-tools

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Connection, FieldPacket } from 'mysql2/promise';
 
 /** `#` stands for the number of the session, which has a row and a lock of its own. */

@@ -113,17 +113,20 @@ function testProgram(architecture: Architecture): void {
   test('needs no newer libraries than the .deb depends on', async () => {
     const files = ['node_modules/node/bin/node', ...nativeFiles(architecture)];
     const paths = files.map((file) => join(directoryOf(architecture), file));
+    const partsOfGlibc = new Set(['libc', 'libdl', 'libm', 'libpthread', 'librt']);
     const needs = await run('readelf', '--version-info', ...paths);
     const newest = (prefix: string): string | undefined =>
       needs
         .match(new RegExp(`(?<=Name: ${prefix}_)[\\d.]+`, 'g'))
         ?.sort(new Intl.Collator('en', { numeric: true }).compare)
         .at(-1);
+    const libraries = new Set(needs.match(/(?<=File: )lib[^.]+/g)).difference(partsOfGlibc);
+    expect([...libraries].sort()).toEqual(['libatomic', 'libgcc_s', 'libstdc++']);
     // The last two are in the libstdc++ of GCC 7.
     const versions = ['GLIBC', 'GCC', 'CXXABI', 'GLIBCXX'].map(newest);
-    expect(versions).toEqual(['2.28', '4.2.0', '1.3.11', '3.4.21']);
+    expect(versions).toEqual(['2.28', '4.3.0', '1.3.11', '3.4.21']);
     expect(await run('dpkg-deb', '--field', fileOf('deb', architecture), 'Depends')).toContain(
-      'libc6 (>= 2.28), libgcc-s1 (>= 4.2), libstdc++6 (>= 7)',
+      'libatomic1, libc6 (>= 2.28), libgcc-s1 (>= 4.3), libstdc++6 (>= 7)',
     );
   });
 }

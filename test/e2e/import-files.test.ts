@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Connection, createConnection, escapeId, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
@@ -147,7 +147,7 @@ test('generated scripts, and dumps of their result, give what the mysql client g
     '--skip-add-drop-table',
     '--databases',
   ]);
-  const property = fc.asyncProperty(generatedScript, dumpOptions, async (script, options) => {
+  const property = fc.property(generatedScript, dumpOptions, async (script, options) => {
     await expectSameAsMySql('sample', write('script.sql', script));
     const dump = join(directory, 'dump.sql');
     const args = [...stockLogin(), '--routines', '--set-gtid-purged=OFF', ...options, 'sample'];

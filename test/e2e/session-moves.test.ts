@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetchSessions } from '../../cli/commands/sessions.ts';
@@ -125,7 +125,10 @@ test('generated sessions answer as on a plain MySQL, or end; ordinary ones move'
   await using root = await logIn(plain.port, { user: 'root', password: '' });
   const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
   await using owner = await logIn(portOf(0), { user: 'administrator', password });
-  const plans = fc.sample(generatedSession, { numRuns: rounds * sessionsPerRound, unbiased: true });
+  const plans = await fc.sample<GeneratedSession>(generatedSession, {
+    numRuns: rounds * sessionsPerRound,
+    plugins: [fc.unbiased()],
+  });
   const rows = `INSERT INTO own VALUES ${plans.map((_, number) => `(${number}, 0)`).join()}`;
   for (const sql of [...generatedSchema, rows, ...shopAccount.split(';')])
     await Promise.all([root.query(sql), owner.query(sql)]);
@@ -227,7 +230,7 @@ test('a switchover lets a request finish whose transaction waits for its second 
   });
 
   // Only a hold keeps a request waiting so long. Once it has met one, the requests end.
-  for (let wasHeld = false; !wasHeld && !isOver; ) {
+  for (let wasHeld = false; !wasHeld && !isOver;) {
     const sentMs = performance.now();
     await first.query('BEGIN');
     for (let count = 0; count < 20; count += 1) await second.query('DO 1');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Gathering } from '../../mysql-bridge/replication/intake/gathering.ts';
 import { term as termOf } from '../../raft/core/types.ts';
@@ -167,8 +167,7 @@ test('the intake of the model proposes, acks and refuses as the real one', async
     }
   };
 
-  await fc.assert(
-    fc.asyncProperty(fc.array(factArbitrary, { minLength: 5, maxLength: 40 }), check),
-    { numRuns: 1000 },
-  );
+  await fc.assert(fc.property(fc.array(factArbitrary, { minLength: 5, maxLength: 40 }), check), {
+    numRuns: 1000,
+  });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RoleMachine } from '../../mysql-bridge/replication/role/core/role-machine.ts';
 import type { RoleEffect, RoleInput } from '../../mysql-bridge/replication/role/core/role-types.ts';
@@ -138,14 +138,14 @@ class MachinePair {
   }
 }
 
-test('the automaton emits the same effects as the role machine', () => {
+test('the automaton emits the same effects as the role machine', async () => {
   const automaton = createRoleAutomaton();
   const check = (facts: readonly Fact[]): void => {
     const pair = new MachinePair(automaton);
     for (const fact of facts) pair.take(fact);
   };
 
-  fc.assert(fc.property(fc.array(factArbitrary, { maxLength: 60 }), check), { numRuns: 300 });
+  await fc.assert(fc.property(fc.array(factArbitrary, { maxLength: 60 }), check), { numRuns: 300 });
   expect(automaton.size).toBeGreaterThan(100);
 });
 
@@ -168,7 +168,7 @@ test('a planted bug whose source text no longer exists is refused', () => {
   expect(load).toThrow(/has 0 places that read "this text is nowhere"/);
 });
 
-test('a step from a state and from the same state under other names lead to the same states', () => {
+test('a step from a state and from the same state under other names lead to the same states', async () => {
   const { world: options } = boundOf('names', {
     transactions: 2,
     termMax: 3,
@@ -192,10 +192,10 @@ test('a step from a state and from the same state under other names lead to the 
     expect(nextOf(world.canonical(state))).toEqual(nextOf(state));
   };
 
-  fc.assert(fc.property(walk, check), { numRuns: 100 });
+  await fc.assert(fc.property(walk, check), { numRuns: 100 });
 });
 
-test('a table knows exactly the states that were added, and their parents', () => {
+test('a table knows exactly the states that were added, and their parents', async () => {
   const tuples = fc.array(fc.tuple(fc.nat({ max: 6 }), fc.nat({ max: 6 }), fc.nat()), {
     maxLength: 3000,
   });
@@ -218,5 +218,5 @@ test('a table knows exactly the states that were added, and their parents', () =
     ]);
   };
 
-  fc.assert(fc.property(tuples, check), { numRuns: 20 });
+  await fc.assert(fc.property(tuples, check), { numRuns: 20 });
 });

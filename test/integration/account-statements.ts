@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Generates account statements, with names in every spelling. Many of them fail.
 

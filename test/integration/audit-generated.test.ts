@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
@@ -102,9 +102,8 @@ describe.each(bothWays)('%s', (_title, node) => {
         chosenMode: fc.constantFrom(...modes),
       });
       let markers = 100_000;
-      const cases = fc
-        .sample(arbitrary, 1600)
-        .filter((_, at) => at % 4 === modes.indexOf(defaultMode));
+      const samples = await fc.sample(arbitrary, { numRuns: 1600 });
+      const cases = samples.filter((_, at) => at % 4 === modes.indexOf(defaultMode));
       const sent = cases.map(({ chosenMode, form, parts, way }) => ({
         way,
         mode: way.includes('default') ? defaultMode : chosenMode,
@@ -186,7 +185,8 @@ describe.each(bothWays)('%s', (_title, node) => {
       );
       const prefix = `mark_${node}_${deprecatesEof}_`;
       let count = 0;
-      const commands = fc.sample(arbitrary, 120).map(([statements, ending]) => {
+      const samples = await fc.sample(arbitrary, { numRuns: 120 });
+      const commands = samples.map(([statements, ending]) => {
         const texts = statements.map((one) =>
           typeof one === 'string' ? one : one.way(one.sql.replace('§', `${prefix}${count++}`)),
         );

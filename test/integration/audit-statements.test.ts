@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Connection, ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
@@ -513,7 +513,7 @@ describe.each(bothWays)('%s', (_title, node) => {
       "SET character_set_client = CONCAT('gbk')",
       'SET NAMES latin1',
     );
-    const cases = fc.sample(fc.tuple(setting, noise, noise), 1500);
+    const cases = await fc.sample(fc.tuple(setting, noise, noise), { numRuns: 1500 });
     const commands = cases.flatMap(([set, before, after], index) => [
       sqlCommand(`${set};DO ${before};CREATE VIEW v${index} AS SELECT 1 -- ${after}`),
       command(CommandCode.resetConnection),

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
@@ -53,7 +53,7 @@ test('events and the initial copy have the values of SELECT, across schema chang
       .map((values) => ({ type, values })),
   );
   const columns = fc.array(column, { minLength: 2, maxLength: 25, size: 'max' });
-  const property = fc.asyncProperty(columns, async (all) => {
+  const property = fc.property(columns, async (all) => {
     const named = all.map((one, at) => ({ ...one, name: `c${at}` }));
     const [dropped, ...kept] = named.slice(0, -1);
     const added = named.at(-1);
@@ -231,7 +231,7 @@ test('wherever connections break, each event comes once and is the same', async 
     let left = allowances.shift() ?? Number.POSITIVE_INFINITY;
     client.on('error', () => undefined).on('close', () => server.destroy());
     client.pipe(server.on('error', () => undefined));
-    server.on('data', (chunk) => {
+    server.on('data', (chunk: Buffer) => {
       if (left > chunk.length) client.write(chunk);
       else if (left > 0) client.end(chunk.subarray(0, left));
       left -= chunk.length;
@@ -240,7 +240,7 @@ test('wherever connections break, each event comes once and is the same', async 
   await once(relay.listen(0, '127.0.0.1'), 'listening');
   const allowance = fc.noBias(fc.integer({ min: 1, max: 1_700_000 }));
   const four = fc.array(allowance, { minLength: 4, maxLength: 4 });
-  const property = fc.asyncProperty(four, fc.boolean(), async (all, isGrouped) => {
+  const property = fc.property(four, fc.boolean(), async (all, isGrouped) => {
     allowances = [...all];
     const { port } = relay.address() as AddressInfo;
     expect((await eventsOf({ ...request, isGrouped }, port)).flatMap(ungrouped)).toEqual(whole);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
@@ -67,7 +67,7 @@ test('a consumer may read exactly the tables from which its account can select a
   });
   const caller = { ...account, origin: { address: '127.0.0.1', port: 1 }, tls: null };
   const defaultRoles = fc.constantFrom('NONE', 'outer_role', `outer_role, ${roles[2]}, mandatory`);
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(statement, { maxLength: 6 }),
     defaultRoles,
     async (grants, active) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
@@ -64,7 +64,7 @@ test('the log and the initial copy give the same schema, key and values for any 
     key,
     value.replace(/"op":"[cr]"|"snapshot":.*/gs, ''),
   ];
-  const property = fc.asyncProperty(fc.array(column, { minLength: 15 }), async (columns) => {
+  const property = fc.property(fc.array(column, { minLength: 15 }), async (columns) => {
     const definitions = columns.map(({ type }, at) => `c${at} ${type}`);
     const cursor = await createTable(`__proto__ INT PRIMARY KEY, ${definitions}`);
     await run(`INSERT IGNORE INTO t VALUES (1, ${columns.map(({ sql }) => sql)})`);

@@ -63,7 +63,7 @@ async function dump(node: RaftNode, index: number): Promise<void> {
   while (node.status.commitIndex < index) await clock.delay(5);
   const found: [number, string][] = [];
   const last = node.status.commitIndex;
-  for (let next = 1; next <= last; ) {
+  for (let next = 1; next <= last;) {
     const range = { first: logIndex(next), last, bytesMax: 1024 * 1024 };
     const entries = await node.read(range);
     for (const { kind, index: at, payload } of entries) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import { columnKinds } from '../node/changes/column-arbitraries.ts';
@@ -353,7 +353,7 @@ describe('definitions', () => {
       ({ type, value }) => fc.tuple(fc.constant(type), value, fc.option(value, { nil: 'NULL' })),
     );
     const columns = fc.array(column, { minLength: 10, maxLength: 20 });
-    const property = fc.asyncProperty(columns, async (all) => {
+    const property = fc.property(columns, async (all) => {
       const row = (at: number) => `(POINT(1, 2), 0, ${all.map((one) => one[at])})`;
       const result = await run(
         "SET sql_mode = ''",

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { listAccounts } from '../../mysql-bridge/consistency/compare/account-list.ts';
@@ -14,7 +14,7 @@ import { grantTables } from '../../mysql-bridge/formats/sql/grant-tables.ts';
 import { readAllowedSenders } from '../../mysql-bridge/server-state/settings/request-senders.ts';
 import { mustReach } from '../support/must-reach.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
-import { accountStatement, author } from './account-statements.ts';
+import { type AccountStatement, accountStatement, author } from './account-statements.ts';
 import { clock, scalar, startPrimary, startSource, type TestSource } from './source-support.ts';
 
 // Holds the choice of accounts that are compared after a statement to a real server and its binlog.
@@ -96,7 +96,11 @@ test('every account that a generated statement changes is compared', async () =>
   const reach = mustReach({ 'named accounts': 100, 'other accounts': 5, 'all accounts': 10 });
   const numRuns = Number(process.env['ACCOUNT_STATEMENTS'] ?? 1000);
   const seed = fc.readConfigureGlobal().seed ?? 1;
-  const statements = fc.sample(accountStatement, { numRuns, seed, unbiased: true });
+  const statements = await fc.sample<AccountStatement>(accountStatement, {
+    numRuns,
+    seed,
+    plugins: [fc.unbiased()],
+  });
   for (const { sql, sqlMode, characterSet } of statements) {
     await session.query(`SET NAMES ${characterSet}, sql_mode = '${sqlMode}'`);
     // A statement about the author must not leave it without its privileges.

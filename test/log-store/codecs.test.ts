@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../base/bytes.ts';
 import { entryKey, entryKeyIndex } from '../../log-store/keys.ts';
@@ -30,8 +30,8 @@ const entries = fc.record({
   payload: fc.uint8Array({ maxLength: 200 }),
 });
 
-test('a record decodes to its entry and its checksums', () => {
-  fc.assert(
+test('a record decodes to its entry and its checksums', async () => {
+  await fc.assert(
     fc.property(entries, checksums, (entry, previousChecksum) => {
       const { buffers, checksum } = encodeRecord(entry, previousChecksum);
       const bytes = concatBytes(buffers);
@@ -44,8 +44,8 @@ test('a record decodes to its entry and its checksums', () => {
   );
 });
 
-test('a record with any bit flipped or any part cut off is damaged, with a reason', () => {
-  fc.assert(
+test('a record with any bit flipped or any part cut off is damaged, with a reason', async () => {
+  await fc.assert(
     fc.property(entries, anyShare, fc.nat(7), (entry, share, bit) => {
       const bytes = concatBytes(encodeRecord(entry, 7).buffers);
       const at = Math.round(share * (bytes.length - 1));
@@ -58,8 +58,8 @@ test('a record with any bit flipped or any part cut off is damaged, with a reaso
   );
 });
 
-test('no input makes a decoder throw', () => {
-  fc.assert(
+test('no input makes a decoder throw', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       expect(decodeRecord(bytes, logIndex(1)).kind).toBe('damaged');
       for (const decode of [decodeState, decodeIdentity, decodeTermRun, decodeDurableMark]) {
@@ -69,7 +69,7 @@ test('no input makes a decoder throw', () => {
   );
 });
 
-test('records of state, identity, term and mark give back what was put in', () => {
+test('records of state, identity, term and mark give back what was put in', async () => {
   const states = fc.record({
     sequence: integers,
     hardState: fc.record({
@@ -86,7 +86,7 @@ test('records of state, identity, term and mark give back what was put in', () =
   const identities = fc.record({ formatVersion: fc.nat(9), clusterId: text, nodeId: text });
   const runs = fc.record({ term: terms, firstIndex: indexes });
   const marks = fc.record({ sequence: integers, term: terms, lastIndex: indexes });
-  fc.assert(
+  await fc.assert(
     fc.property(states, identities, runs, marks, (state, identity, run, mark) => {
       expect(decodeState(encodeState(state))).toEqual(state);
       expect(decodeIdentity(encodeIdentity(identity))).toEqual(identity);
@@ -99,8 +99,8 @@ test('records of state, identity, term and mark give back what was put in', () =
   );
 });
 
-test('keys sort as their indexes do', () => {
-  fc.assert(
+test('keys sort as their indexes do', async () => {
+  await fc.assert(
     fc.property(indexes, indexes, (left, right) => {
       expect(Math.sign(Buffer.compare(entryKey(left), entryKey(right)))).toBe(
         Math.sign(left - right),

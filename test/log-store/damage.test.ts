@@ -1,6 +1,6 @@
 import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Level } from 'level';
 import { expect, test } from 'vitest';
 import type { OperationalError } from '../../base/errors.ts';
@@ -312,7 +312,7 @@ test('any flipped bit in any file is refused, or changes nothing', async () => {
 
   const reach = mustReach({ refused: 10 });
   await fc.assert(
-    fc.asyncProperty(spots, async ([file, offset, bit]) => {
+    fc.property(spots, async ([file, offset, bit]) => {
       run += 1;
       const copy = join(directory.path, `copy-${run}`);
       await cp(original, copy, { recursive: true });

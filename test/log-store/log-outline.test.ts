@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { AssertionFailure } from '../../base/assert.ts';
 import { emptyOutline, LogOutline } from '../../log-store/log-outline.ts';
@@ -25,8 +25,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 80 },
 );
 
-test('an outline equals an array of terms after any appends and truncations', () => {
-  fc.assert(
+test('an outline equals an array of terms after any appends and truncations', async () => {
+  await fc.assert(
     fc.property(steps, (sequence) => {
       const outline = new LogOutline(emptyOutline);
       let terms: number[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
@@ -146,7 +146,7 @@ export async function checkAgainstModel(makeFixture: () => Promise<StoreFixture>
   ];
   const reach = mustReach({ read: 10 });
   await fc.assert(
-    fc.asyncProperty(fc.commands(commands, { maxCommands: 30 }), async (sequence) => {
+    fc.property(fc.commands(commands, { maxCommands: 30 }), async (sequence) => {
       await using fixture = await makeFixture();
       const model: Model = { snapshot: null, entries: [], hardState: hardState(0) };
       const real: Real = { reach, fixture, store: await fixture.open() };

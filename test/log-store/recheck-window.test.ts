@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecheckWindow } from '../../log-store/earlier-formats/recheck-window.ts';
 import { logIndex } from '../../raft/core/types.ts';
@@ -31,13 +31,13 @@ class EngineBuffers {
   }
 }
 
-test('the window covers all that the engine may still hold in its write-ahead log', () => {
+test('the window covers all that the engine may still hold in its write-ahead log', async () => {
   const writes = fc.array(
     fc.record({ bytes: fc.oneof(fc.nat(40), fc.nat(1000)), overhead: fc.nat(60) }),
     { maxLength: 200 },
   );
   const reach = mustReach({ moved: 1000 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, (sequence) => {
       const window = new RecheckWindow({ from: logIndex(1), stretchBytes });
       const engine = new EngineBuffers();

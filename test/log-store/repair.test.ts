@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Clock, SystemClock } from '../../base/clock.ts';
 import { type LevelLogStore, openLevelLogStore } from '../../log-store/index.ts';
@@ -88,7 +88,7 @@ test('any overwritten range of a segment is repaired, also across headers and co
   const holes = fc.array(fc.tuple(fc.nat(length), bytes), { minLength: 1, maxLength: 3 });
 
   await fc.assert(
-    fc.asyncProperty(holes, async (all) => {
+    fc.property(holes, async (all) => {
       const path = await site.copy();
       for (const [offset, garbage] of all) await overwrite(segmentPath(path, 1), offset, garbage);
 

@@ -1,6 +1,6 @@
 import { cp, readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { OperationalError } from '../../base/errors.ts';
 import { openLevelLogStore } from '../../log-store/index.ts';
@@ -142,7 +142,7 @@ test.each(['crash', 'stop'])(
     const reach = mustReach({ refused: 10 });
 
     await fc.assert(
-      fc.asyncProperty(spots, async ([{ name, bytes }, offset, bit]) => {
+      fc.property(spots, async ([{ name, bytes }, offset, bit]) => {
         await using copy = await temporaryDirectory();
         await cp(site.path, copy.path, { recursive: true });
         await overwrite(

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CaseRunner, Ending, Verdict } from './case-runner.ts';
 import type { Find } from './finds.ts';
 import { caseFamilies } from './generator/cases.ts';
@@ -38,8 +38,8 @@ export function endingOf({ number }: CaseId): Ending {
   return endings[number % endingPeriod] ?? 'none';
 }
 
-export function runCase(runner: CaseRunner, id: CaseId): Promise<Verdict> {
-  const [steps = []] = fc.sample(casesOf(id), parametersOf(id));
+export async function runCase(runner: CaseRunner, id: CaseId): Promise<Verdict> {
+  const [steps = []] = await fc.sample(casesOf(id), parametersOf(id));
   return runner.check(steps, endingOf(id));
 }
 
@@ -68,7 +68,7 @@ export async function shrink(
   const ending = limitMs > 0 ? await neededEnding(runner, found) : endingOf(found.id);
   let best: Counterexample = { ...found, ending };
   let isOriginal = true;
-  const holds = fc.asyncProperty(casesOf(found.id), async (steps) => {
+  const holds = fc.property(casesOf(found.id), async (steps) => {
     if (isOriginal) {
       isOriginal = false;
       return false;
@@ -79,10 +79,15 @@ export async function shrink(
     if (find !== undefined) best = { ...best, find, statements };
     return find === undefined;
   });
-  const { errorInstance } = await fc.check(holds, parametersOf(found.id));
+  const plugins = [() => ({ onAllRunsComplete: throwUnlessFalse })];
+  await fc.assert(holds, { ...parametersOf(found.id), noDefaultPlugins: true, plugins });
+  return best;
+}
+
+/** A property that is being shrunk is expected to be false, but not to throw. */
+function throwUnlessFalse({ errorInstance }: { readonly errorInstance: unknown }): void {
   if (errorInstance instanceof Error && !errorInstance.message.includes('returning false'))
     throw errorInstance;
-  return best;
 }
 
 /**

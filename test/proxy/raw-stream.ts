@@ -10,7 +10,7 @@ export class RawStream {
 
   constructor(socket: Socket) {
     this.socket = socket;
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       this.#bytes = concatBytes([this.#bytes, bytes]);
       this.#wake.resolve();
     });

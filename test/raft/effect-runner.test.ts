@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OperationalError } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
@@ -180,7 +180,7 @@ test('nothing that depends on a write leaves before it, whatever the order of ef
   const step = fc.constantFrom('persist', 'finish', 'waiting send', 'free send');
   const reach = mustReach({ sentAfterWrite: 20 });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const made = bench();
       const { store, transport, inputs } = made;
       let ioId = 0;

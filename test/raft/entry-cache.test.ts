@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../raft/core/entry.ts';
 import { logIndex } from '../../raft/core/types.ts';
@@ -79,13 +79,13 @@ test('a read is cut once enough payload bytes are found, after one entry at leas
   expect(cache.read({ first: 2, last: 3, bytesMax: everything })).toHaveLength(2);
 });
 
-test('the cached entries always match an array of all entries', () => {
+test('the cached entries always match an array of all entries', async () => {
   const command = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), count: fc.nat(5) }),
     fc.record({ kind: fc.constant('truncate' as const), back: fc.integer({ min: 1, max: 6 }) }),
     fc.record({ kind: fc.constant('durable' as const), back: fc.nat(6) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
       const cache = new EntryCache({ bytesMax: 700 });
       const model: Entry[] = [];

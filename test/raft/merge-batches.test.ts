@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
@@ -61,8 +61,8 @@ function diskWith(lastIndex: number, batches: readonly LogBatch[]): unknown {
   return { left, hardState, snapshot, firstIndex };
 }
 
-test('batches merged into one leave the log as they would one by one', () => {
-  fc.assert(
+test('batches merged into one leave the log as they would one by one', async () => {
+  await fc.assert(
     fc.property(fc.nat(5), fc.array(step, { minLength: 1, maxLength: 6 }), (lastIndex, steps) => {
       const batches = batchesOf(steps, lastIndex);
       const merged = batches.reduce(mergeBatches);

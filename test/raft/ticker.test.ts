@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Ticker } from '../../raft/ticker.ts';
 import { FakeClock } from '../support/fake-clock.ts';
@@ -60,9 +60,9 @@ test('a short delay is not a stall', () => {
   expect(stalls).toEqual([]);
 });
 
-test('any n ticks in a row take at least n - 1.5 intervals, however late timers fire', () => {
+test('any n ticks in a row take at least n - 1.5 intervals, however late timers fire', async () => {
   const reach = mustReach({ span: 1000 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 90 }), { maxLength: 60 }), (delays) => {
       const { clock, ticks, pending } = startTicker();
       for (const delayMs of delays) {

@@ -52,7 +52,7 @@ test('a scenario gets its share of the time, however long its seeds take', () =>
   const shares = new TimeShares(Object.keys(seedMs), 1);
   const usedMs: Record<string, number> = {};
 
-  for (let nowMs = 0; nowMs < 1000; ) {
+  for (let nowMs = 0; nowMs < 1000;) {
     const { scenario } = shares.start(nowMs);
     const tookMs = seedMs[scenario] ?? Number.NaN;
     nowMs += tookMs;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * A fraction from 0 to 1, spread evenly, with both ends. `fc.double({ min: 0, max: 1 })` gives each

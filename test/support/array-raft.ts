@@ -95,7 +95,7 @@ export class ArrayRaft implements Raft {
     }
     let bytes = 0;
     const found: Entry[] = [];
-    for (let index = range.first; index <= range.last && bytes < range.bytesMax; ) {
+    for (let index = range.first; index <= range.last && bytes < range.bytesMax;) {
       const entry = this.#entries[index - 1];
       assert(entry !== undefined, `no entry ${index}`);
       found.push(entry);

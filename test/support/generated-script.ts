@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Scripts as people write them: related tables in several layouts, with rows that depend on the
 // order of statements and on the state of the session.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 test.each<[string, fc.Arbitrary<{ readonly length: number }>]>([
@@ -6,8 +6,9 @@ test.each<[string, fc.Arbitrary<{ readonly length: number }>]>([
   ['arrays', fc.array(fc.boolean(), { maxLength: 200 })],
   ['strings', fc.string({ maxLength: 200 })],
   ['matches of a pattern', fc.stringMatching(/^a{0,200}$/)],
-])('generated %s grow to their stated length', (_, generator) => {
-  const lengths = fc.sample(generator, 200).map(({ length }) => length);
+])('generated %s grow to their stated length', async (_, generator) => {
+  const values = await fc.sample(generator, { numRuns: 200 });
+  const lengths = values.map(({ length }) => length);
 
   expect(Math.max(...lengths)).toBeGreaterThan(180);
 });

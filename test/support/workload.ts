@@ -127,7 +127,7 @@ export class Workload implements AsyncDisposable {
 
   async #write(writer: number): Promise<void> {
     let connection: Connection | null = null;
-    for (let sequence = 0; !this.#stop.signal.aborted; ) {
+    for (let sequence = 0; !this.#stop.signal.aborted;) {
       connection ??= await this.#connect();
       if (connection === null) {
         await delay(retryPauseMs);

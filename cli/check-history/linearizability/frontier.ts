@@ -27,8 +27,7 @@ export class Frontier {
   }
 
   add(configuration: Configuration): void {
-    const kept = this.#byState.get(configuration.state) ?? [];
-    this.#byState.set(configuration.state, kept);
+    const kept = this.#byState.getOrInsert(configuration.state, []);
     this.#count -= kept.length;
     this.#budget.spend(keepBest(kept, configuration, this.#open));
     this.#count += kept.length;
@@ -52,8 +51,7 @@ export class Frontier {
     this.#byState.clear();
     this.#count = Math.min(ranked.length, this.#width);
     for (const { configuration } of ranked.slice(0, this.#width)) {
-      const kept = this.#byState.get(configuration.state) ?? [];
-      this.#byState.set(configuration.state, kept);
+      const kept = this.#byState.getOrInsert(configuration.state, []);
       kept.push(configuration);
     }
   }

@@ -295,8 +295,7 @@ export class Routes {
 
   /** Keeps a chain, unless another at the same value dominates it, or the limit is reached. */
   #isAmongBest(best: Map<number, Configuration[]>, { value, configuration }: Chain): boolean {
-    const there = best.get(value) ?? [];
-    best.set(value, there);
+    const there = best.getOrInsert(value, []);
     if (there.length === this.#waysMax) {
       this.isNarrowed = true;
       return false;

@@ -117,8 +117,7 @@ function findFutureReads(
   const readsOfKey = new Map<number, List[]>();
   for (let step = start; step < intAt(starts, transaction + 1); step += 1) {
     const key = intAt(keyOf, step);
-    const reads = readsOfKey.get(key) ?? [];
-    readsOfKey.set(key, reads);
+    const reads = readsOfKey.getOrInsert(key, []);
     const list = itemAt(listOf, step);
     if (list !== null) {
       reads.push(list);

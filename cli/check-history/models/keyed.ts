@@ -31,8 +31,7 @@ export function partsOf(operations: readonly Operation[]): readonly RegisterPart
   for (const operation of operations) {
     const [key, input] = pairOf(operation.input) ?? [null, null];
     const name = valueKey(key);
-    const part = parts.get(name) ?? { key, operations: [] };
-    parts.set(name, part);
+    const part = parts.getOrInsertComputed(name, () => ({ key, operations: [] }));
     part.operations.push({ operation, input, output: outputOf(operation, key) });
   }
   return [...parts.values()];

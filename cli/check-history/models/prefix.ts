@@ -239,7 +239,7 @@ class EndedAppends {
   }
 
   newest(slot: number): ReadonlyMap<ValueKey, Acknowledged> {
-    for (let append = this.#byEnd[this.#next]; append !== undefined; ) {
+    for (let append = this.#byEnd[this.#next]; append !== undefined;) {
       if (append.operation.endAt >= slot) break;
       const lane = valueKey(append.lane);
       if (append.position > (this.#newest.get(lane)?.position ?? 0)) this.#newest.set(lane, append);

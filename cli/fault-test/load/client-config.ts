@@ -22,8 +22,7 @@ export interface WorkloadShare {
 }
 
 export type ToClient =
-  | { readonly kind: 'start'; readonly config: ClientConfig }
-  | { readonly kind: 'stop' };
+  { readonly kind: 'start'; readonly config: ClientConfig } | { readonly kind: 'stop' };
 
 /** The totals since the client process started. */
 export interface FromClient {

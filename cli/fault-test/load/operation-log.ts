@@ -3,12 +3,7 @@ import type { EventType } from '../../check-history/parse/event.ts';
 
 /** A value in a client's log. */
 export type JsonValue =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly JsonValue[]
-  | { readonly [key: string]: JsonValue };
+  null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /** One line of a client's log. */
 export interface LoggedEvent {

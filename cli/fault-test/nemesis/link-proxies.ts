@@ -169,8 +169,7 @@ export class LinkProxies implements FaultNetwork, AsyncDisposable {
 
   #countOf({ from, to, traffic }: FaultyLink): LinkCount {
     const key = `${from} ${to} ${traffic}`;
-    const count = this.#counts.get(key) ?? { held: 0, passedWhileCut: 0 };
-    this.#counts.set(key, count);
+    const count = this.#counts.getOrInsertComputed(key, () => ({ held: 0, passedWhileCut: 0 }));
     return count;
   }
 }

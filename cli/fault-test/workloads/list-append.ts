@@ -22,8 +22,7 @@ const keysPerFinalRead = 20;
 const thinkMsMax = 5;
 
 type ListStep =
-  | readonly ['append', number, number]
-  | readonly ['r', number, readonly number[] | null];
+  readonly ['append', number, number] | readonly ['r', number, readonly number[] | null];
 
 export const listAppend: ClientWorkload = listAppendAt('list-append', 'SERIALIZABLE', {
   consistency: 'strict-serializable',

@@ -4,11 +4,7 @@ import type { SourcePosition } from '../core/source-position.ts';
 
 /** The rules by which events are skipped, as docs/reference/following.md names them. */
 export type SkipRule =
-  | 'accounts'
-  | 'maintenance'
-  | 'not imported'
-  | 'server objects'
-  | 'temporary tables';
+  'accounts' | 'maintenance' | 'not imported' | 'server objects' | 'temporary tables';
 
 /** What is committed with each batch. Version 0.2.0 stored only `file` and `position`. */
 export interface FollowState extends SourcePosition {

@@ -60,7 +60,7 @@ async function* restOfFrame(magic: Buffer, input: ByteStream): AsyncGenerator<Ui
   const dictionaryBytes = [0, 1, 2, 4][descriptor & 3] ?? 0;
   const sizeBytes = [Number(isSingleSegment), 2, 4, 8][descriptor >> 6] ?? 0;
   yield Buffer.concat([magic, await input.take(1 + windowBytes + dictionaryBytes + sizeBytes)]);
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const header = await input.take(3);
     const fields = header.readUIntLE(0, 3);
     isLast = (fields & 1) === 1;

@@ -70,7 +70,7 @@ export class Following implements Disposable {
   /** Returns when so little is left that a cutover would pause writes only briefly. */
   async catchUp(server: OldServer, signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
-    for (let tookMs = Number.POSITIVE_INFINITY; tookMs > lastRoundMsMax; ) {
+    for (let tookMs = Number.POSITIVE_INFINITY; tookMs > lastRoundMsMax;) {
       const beganMs = clock.monotonicMs();
       await this.applyUntil(await server.binlogPlace(), signal);
       tookMs = clock.monotonicMs() - beganMs;
@@ -98,7 +98,7 @@ export class Following implements Disposable {
     passesMax: number,
     meanwhile: (share: number) => Promise<void>,
   ): Promise<FinishedComparison> {
-    for (let passes = 0; ; ) {
+    for (let passes = 0; ;) {
       const { state } = this.#comparison;
       if (state.kind === 'done') return state;
       if (state.kind === 'running') await meanwhile(state.share);

@@ -25,8 +25,7 @@ const requestMs = 1000;
 const rereadPausesMs = [100, 1000];
 
 type FileResult =
-  | { readonly kind: 'end' }
-  | { readonly kind: 'next' | 'damaged'; readonly page: number };
+  { readonly kind: 'end' } | { readonly kind: 'next' | 'damaged'; readonly page: number };
 
 /** Answers the request `pages`. A table in a shared tablespace is not checked. */
 export async function checkTablePages(

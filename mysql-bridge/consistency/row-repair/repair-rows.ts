@@ -168,7 +168,7 @@ class RowRepair {
       await views.askPrimary('progress', {});
     }
     for (const { table, range, checksum } of ranges) {
-      for (let offset = 0; ; ) {
+      for (let offset = 0; ;) {
         const page = await views.askPrimary('rows', { table, range, offset });
         if (page.rows.length === 0) break;
         await send({ step: 'insert', table, page });

@@ -32,8 +32,10 @@ export class PendingGuesses {
     let groups: PendingTable['groups'] = known === undefined ? new Map() : known.groups;
     if (groups !== null && conditions !== null) {
       const key = JSON.stringify(entries ?? null);
-      const group = groups.get(key) ?? { entries, conditions: new Set<string>() };
-      groups.set(key, group);
+      const group = groups.getOrInsertComputed(key, () => ({
+        entries,
+        conditions: new Set<string>(),
+      }));
       this.#addConditions(group.conditions, conditions);
     }
     if (conditions === null || this.#bytes > conditionBytesMax) groups = null;

@@ -98,7 +98,7 @@ export class TransactionAssembler {
     }
     this.#packet ??= { prefixHeld: 0, needsAck: false, hasEvent: false };
     const { bytes } = piece;
-    for (let at = this.#takePrefix(bytes); at < bytes.length; ) {
+    for (let at = this.#takePrefix(bytes); at < bytes.length;) {
       if (this.#packet.hasEvent) throw malformed(`${bytes.length - at} bytes behind the event`);
       at += this.#scanner.push(bytes.subarray(at));
     }

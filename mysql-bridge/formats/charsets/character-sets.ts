@@ -103,7 +103,7 @@ function characterReader(
   return (bytes, start, end) => {
     const units = Buffer.allocUnsafe(2 * (end - start));
     let written = 0;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const length = Math.min(lengthOf(bytes[at] ?? 0, bytes[at + 1] ?? 0), end - at);
       const codePoint = codePointOf(bytes.readUIntBE(at, length), length);
       if (codePoint <= 0xffff) written = units.writeUInt16LE(codePoint, written);

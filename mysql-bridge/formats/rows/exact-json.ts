@@ -149,7 +149,7 @@ function parse(text: string): JsonNode {
     const keys: string[] = [];
     const children: JsonNode[] = [];
     // MySQL separates with a comma or a colon, and one space.
-    for (at += 1; at < text.length && !']}'.includes(text.charAt(at)); ) {
+    for (at += 1; at < text.length && !']}'.includes(text.charAt(at));) {
       if (children.length > 0) at += 2;
       if (opening === '{') {
         keys.push(JSON.parse(value().text));

@@ -50,8 +50,7 @@ export class StaleRows {
   /** Takes each row of the events that it needs, in order. */
   take(event: KeyedRows, row: number): RowFate {
     const { type, flags, tableId, key, rows } = event;
-    const known = this.#known.get(tableId) ?? new Map<string, RowFate>();
-    this.#known.set(tableId, known);
+    const known = this.#known.getOrInsertComputed(tableId, () => new Map<string, RowFate>());
     const logged = rows.values(row, 0);
     const identity = identityOf(logged, key);
     if (type === EventType.writeRows) {

@@ -59,7 +59,7 @@ export class CommitSearch {
 /** From the first Query event, which is BEGIN or the statement itself. Null if there is none. */
 function connectionOf(events: Uint8Array): number | null {
   try {
-    for (let at = 0; at < events.length; ) {
+    for (let at = 0; at < events.length;) {
       const { type, eventSize } = decodeEventHeader(events, at);
       if (type === EventType.query) return new ByteReader(events, at + eventHeaderBytes).u32();
       at += eventSize;

@@ -1,18 +1,18 @@
-import {
-  constants,
-  generateKeyPair,
-  type KeyPairKeyObjectResult,
-  privateDecrypt,
-} from 'node:crypto';
+import { constants, generateKeyPair, type KeyObject, privateDecrypt } from 'node:crypto';
 import { promisify } from 'node:util';
 import { maskClearPassword } from '../../formats/protocol/auth/caching-sha2-password.ts';
 import type { SentPassword } from './source-login.ts';
 
 const keyBits = 2048;
 
+interface KeyPair {
+  readonly publicKey: KeyObject;
+  readonly privateKey: KeyObject;
+}
+
 /** Reads the passwords that clients send. Its RSA key is made when the first client asks for it. */
 export class PasswordReader {
-  #keys: Promise<KeyPairKeyObjectResult> | null = null;
+  #keys: Promise<KeyPair> | null = null;
 
   async publicPem(): Promise<string> {
     const { publicKey } = await this.#keyPair();
@@ -32,7 +32,7 @@ export class PasswordReader {
     }
   }
 
-  #keyPair(): Promise<KeyPairKeyObjectResult> {
+  #keyPair(): Promise<KeyPair> {
     this.#keys ??= promisify(generateKeyPair)('rsa', { modulusLength: keyBits });
     return this.#keys;
   }

@@ -127,12 +127,12 @@ export class SourceConnection {
   }
 
   #listen(): void {
-    this.#socket.on('data', (chunk) => this.#receive(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
 
   /** Reads the answer to the greeting until it is clear whether the client asks for TLS. */
   #awaitAnswer(tls: TlsAcceptor, begun: Uint8Array): void {
-    this.#socket.once('data', (chunk) => {
+    this.#socket.once('data', (chunk: Buffer) => {
       const answer = concatBytes([begun, chunk]);
       const isRequest = asksForTls(answer);
       if (isRequest === null) this.#awaitAnswer(tls, answer);

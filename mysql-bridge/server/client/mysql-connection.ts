@@ -99,7 +99,7 @@ export class MySqlConnection implements AsyncDisposable {
 
   #listen(): void {
     const socket = this.#socket;
-    socket.on('data', (chunk) => this.#receive(chunk));
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('error', (error) => this.#lose(`the connection failed: ${error.message}`, error));
     socket.on('close', () => {
       this.#lose('the server closed the connection');

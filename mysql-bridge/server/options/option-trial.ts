@@ -80,7 +80,7 @@ export async function* tryAllOptions(
 ): AsyncGenerator<OptionTrial> {
   await using directory = await trialDirectory(context);
   const left = new Map(Object.entries(options));
-  for (let count = Infinity; left.size < count; ) {
+  for (let count = Infinity; left.size < count;) {
     count = left.size;
     const { fault, warnings } = await startIn(directory.path, Object.fromEntries(left), context);
     yield { fault, warnings };

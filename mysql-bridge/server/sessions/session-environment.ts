@@ -57,7 +57,7 @@ async function withCallers(
   query: (sql: string) => Promise<readonly SqlRow[]>,
 ): Promise<readonly string[]> {
   const names = new Set<string>();
-  for (let found = programs; found.length > 0 && names.size < programsMax; ) {
+  for (let found = programs; found.length > 0 && names.size < programsMax;) {
     const added = found.map((row) => textOf(row, 'name'));
     for (const name of added) names.add(name);
     const mentions = added.map((name) => `INSTR(LOWER(body), ${quote(name.toLowerCase())})`);

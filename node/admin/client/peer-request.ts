@@ -109,10 +109,11 @@ const agents = new WeakMap<AdminTls, Map<string, Agent>>();
  */
 function keptConnection(tls: AdminTls, { id }: AdminPeer): RequestOptions {
   const { checkServerIdentity, ...options } = tls.dialOptions(id);
-  const known = agents.get(tls) ?? new Map<string, Agent>();
-  agents.set(tls, known);
-  const agent = known.get(id) ?? new Agent({ keepAlive: true, checkServerIdentity });
-  known.set(id, agent);
+  const known = agents.getOrInsertComputed(tls, () => new Map<string, Agent>());
+  const agent = known.getOrInsertComputed(
+    id,
+    () => new Agent({ keepAlive: true, checkServerIdentity }),
+  );
   return { ...options, servername: nodesServerName, agent };
 }
 

@@ -61,7 +61,7 @@ export async function* copyTables(
       const events = request.format.forTable(await describe(copy.session));
       const writer = events('r', origin);
       for await (const rows of copy.session.rows(selectSql)) {
-        for (const images = imagesOf(rows, imageOf); images.hasMore; ) {
+        for (const images = imagesOf(rows, imageOf); images.hasMore;) {
           count += writer.write(batcher.out, count, images);
           batcher.endEvent();
         }

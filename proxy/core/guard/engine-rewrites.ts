@@ -99,7 +99,7 @@ function optionValues(statement: Statement, option: string): readonly number[] {
   const end = queryAt === -1 ? tokens.length : queryAt;
   const partitionsAt = statement.find(afterObject, 'partition');
   const indexes: number[] = [];
-  for (let at = afterObject; at < end; ) {
+  for (let at = afterObject; at < end;) {
     if (statement.word(at) === option && !beforeColumn.test(statement.word(at - 1)))
       indexes.push(at + (statement.mark(at + 1) === '=' ? 2 : 1));
     at = statement.mark(at) === '(' && at < partitionsAt ? statement.afterBrackets(at) : at + 1;

@@ -65,7 +65,7 @@ export class ProgramReader {
    */
   read(part: Statement, from: number): number {
     let at = from;
-    for (let next = this.#afterOpening(part, at); next !== null; ) {
+    for (let next = this.#afterOpening(part, at); next !== null;) {
       at = next;
       next = this.#afterOpening(part, at);
     }

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeGrpcMessage, GrpcMessageReader } from '../../../bench/core/grpc-message.ts';
 
-test('a message is reassembled however its bytes are split', () => {
+test('a message is reassembled however its bytes are split', async () => {
   const cuts = fc.array(fc.nat({ max: 300 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), cuts, (message, positions) => {
       const bytes = encodeGrpcMessage(message);
       const ends = [...positions.filter((position) => position < bytes.length), bytes.length].sort(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ednLine, jsonLine, type WrittenEvent } from '../../../cli/check-history/event-writer.ts';
 import type { HistoryValue } from '../../../cli/check-history/history.ts';
@@ -46,8 +46,8 @@ const { value: values } = fc.letrec<{ value: HistoryValue }>((tie) => ({
   ),
 }));
 
-test('written events are read back unchanged, in EDN and in JSON', () => {
-  fc.assert(
+test('written events are read back unchanged, in EDN and in JSON', async () => {
+  await fc.assert(
     fc.property(values, (value) => {
       for (const [write, format] of [
         [ednLine, 'edn'],

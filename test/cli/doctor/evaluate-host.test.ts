@@ -19,7 +19,7 @@ const disk = {
 };
 const good: HostFacts = {
   programVersion: '1.2.3',
-  nodeVersion: 'v24.12.0',
+  nodeVersion: 'v26.6.0',
   mysql: { kind: 'found', version: '9.7.4' },
   disk,
   openFilesMax: null,

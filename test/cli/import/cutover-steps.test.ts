@@ -100,7 +100,7 @@ function runToEnd(
   fails = (_: MoveStep, __: Sides) => false,
 ): Sides {
   let sides = first;
-  for (let next = run.next(); !next.done; ) {
+  for (let next = run.next(); !next.done;) {
     const result = fails(next.value, sides) ? 'unknown' : resultOf(sides, next.value);
     if (result !== 'unknown') sides = applied(sides, next.value);
     next = run.next(result);
@@ -147,7 +147,7 @@ test('the source is writable again if the cluster goes down before the decision'
 test('the search finds the fault in a procedure that takes an unknown decision for a failed one', () => {
   function* careless(): MoveProcedure {
     const run = cutOver();
-    for (let next = run.next(); !next.done; ) {
+    for (let next = run.next(); !next.done;) {
       const step = next.value;
       const result = yield step;
       if (result === 'unknown' && step.kind === 'record' && step.to === 'opening')

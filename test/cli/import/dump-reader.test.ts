@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, latin1, utf8 } from '../../../base/bytes.ts';
 import { DumpReader } from '../../../cli/import/core/dump-reader.ts';
@@ -50,7 +50,7 @@ test('comment lines are told, and what only MariaDB carries out is left out', ()
   ]);
 });
 
-test('what is cut into chunks anywhere is read as the whole', () => {
+test('what is cut into chunks anywhere is read as the whole', async () => {
   const piece = fc.constantFrom(
     ...[
       "'a;b\\\\'",
@@ -67,7 +67,7 @@ test('what is cut into chunks anywhere is read as the whole', () => {
     ...['#;\n', '*', '/', '-', 'word', '/*!*/;', '\nDELIMITER ;;\n', '\nDELIMITER ;\n', ';;'],
     ...['\nuse a\n', '\nDELIMITER //\n', '//', '\nmysqldump: x;\n'],
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(piece, { maxLength: 60 }),
       fc.array(fc.integer({ min: 1, max: 40 })),

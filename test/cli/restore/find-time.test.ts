@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { runLog } from '../../../cli/backup/run-log.ts';
 import { planFromStore, planText } from '../../../cli/restore/plan-restore.ts';
@@ -177,7 +177,7 @@ test('whatever a clock does for a while, a restore omits nothing, and is exact w
     segmentBytes: fc.constantFrom(1, 500, 1e6),
   });
   await fc.assert(
-    fc.asyncProperty(anyCase, async ({ gaps, first, length, error, wanted, ...options }) => {
+    fc.property(anyCase, async ({ gaps, first, length, error, wanted, ...options }) => {
       const hours = gaps.map((_, at) => gaps.slice(0, at + 1).reduce((a, b) => a + b) / 10);
       const dated = hours.map((one, at) =>
         first <= at && at < first + length ? one + error : one,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cgroupMemoryLimit } from '../../../base/memory-limit.ts';
 import { runInitInto } from '../../../cli/init/init.ts';
@@ -21,13 +21,13 @@ test.each([
   expect([sessionsMax, bufferPoolMiB, redoLogMiB]).toEqual(sizes);
 });
 
-test('the sizes of any host are valid, and fit its memory, disk and open files', () => {
+test('the sizes of any host are valid, and fit its memory, disk and open files', async () => {
   const hosts = fc.tuple(
     fc.integer({ min: 1300, max: 8_000_000 }),
     fc.integer({ min: 5000, max: 8_000_000 }),
     fc.integer({ min: 4096, max: 1_048_576 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(hosts, ([memoryMiB, diskMiB, openFilesMax]) => {
       const capacity = {
         memoryBytes: memoryMiB * 2 ** 20,

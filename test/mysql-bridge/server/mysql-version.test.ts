@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   compareVersions,
@@ -48,10 +48,10 @@ test('the output of an unknown program is truncated', () => {
   expect(product.kind === 'unknown' && product.text.length).toBe(200);
 });
 
-test('versions compare by number, not by text', () => {
+test('versions compare by number, not by text', async () => {
   const part = fc.integer({ min: 0, max: 999 });
   const version = fc.record({ major: part, minor: part, patch: part });
-  fc.assert(
+  await fc.assert(
     fc.property(version, version, (left, right) => {
       const weight = ({ major, minor, patch }: typeof left): number =>
         major * 1_000_000 + minor * 1_000 + patch;

@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { emptyRecord, LedgerState } from '../../../mysql-bridge/replication/ledger/ledger-state.ts';
 import { readLog } from '../../../mysql-bridge/replication/ledger/log-reader.ts';
@@ -75,7 +75,7 @@ test('a backup holds the log without gaps or duplicates, wherever its writer was
   const life = fc.record({ added: fc.nat(12), unsaved: fc.nat(5) });
   const lives = fc.array(life, { maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(steps, lives, async (plan, kills) => {
+    fc.property(steps, lives, async (plan, kills) => {
       const { entries } = buildLog(plan, eventPayload);
       const directory = newDirectory();
       for (const { added, unsaved } of kills) {

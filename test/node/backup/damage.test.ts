@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { planRestore } from '../../../cli/restore/plan-restore.ts';
 import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
@@ -66,7 +66,7 @@ test.each([
   const reach = mustReach({ restored: 3 });
   const cases = [...intact.keys()].flatMap((name) => damages.map((how) => ({ name, how })));
   for (const [seed, { name, how }] of cases.entries()) {
-    const property = fc.asyncProperty(fc.nat(), async (at) => {
+    const property = fc.property(fc.nat(), async (at) => {
       const objects = new Map(intact);
       damage(objects, name, how, at);
       const backup = await openBackup(memoryStore(objects));
@@ -85,7 +85,7 @@ test.each([
       const read = await Array.fromAsync(readLog(new BackupLog(plan.backup, range.last), range));
       expect(encodeFrames(read.flat())).toEqual(encodeFrames(entries.slice(start, last)));
     });
-    await fc.assert(property, { numRuns: 1, seed, unbiased: true });
+    await fc.assert(property, { numRuns: 1, seed, plugins: [fc.unbiased()] });
   }
 });
 

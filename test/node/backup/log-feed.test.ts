@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BytesError, concatBytes } from '../../../base/bytes.ts';
 import { SystemClock } from '../../../base/clock.ts';
@@ -16,8 +16,8 @@ import { ArrayRaft } from '../../support/array-raft.ts';
 
 const mark = { index: logIndex(9), atMs: 1_800_000_000_000 };
 
-test('frames come out as they went in, however the stream is cut', () => {
-  fc.assert(
+test('frames come out as they went in, however the stream is cut', async () => {
+  await fc.assert(
     fc.property(steps, fc.array(fc.integer({ min: 1, max: 200 })), (plan, cuts) => {
       const { entries } = buildLog(plan);
       const bytes = concatBytes([encodeFrames(entries), encodeWatermark(mark)]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Columns of every type, with SQL for their values. Values may be out of range or unknown to the
 // character set: the server stores what it can, and SELECT says what that is.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fineSpanText } from '../../../base/span-text.ts';
 import { renderTable } from '../../../cli/text/table.ts';
@@ -63,8 +63,8 @@ test('an invalid field of one member does not hide conflicts between members', (
   ]);
 });
 
-test('any input gives a list of faults, and never an exception', () => {
-  fc.assert(
+test('any input gives a list of faults, and never an exception', async () => {
+  await fc.assert(
     fc.property(fc.anything(), (input) => {
       expect(Array.isArray(parseNodeConfig(input))).toBe(true);
     }),

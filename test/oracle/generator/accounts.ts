@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { accountPassword, database, quoteName, quoteText } from '../statement.ts';
 import { at, onTable, position, type Step, sometimes, weighted, words } from './choices.ts';
 import { sent } from './ways.ts';

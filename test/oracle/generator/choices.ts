@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Catalog, Table } from '../catalog.ts';
 import type { Statement } from '../statement.ts';
 

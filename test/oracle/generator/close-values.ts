@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { at, position, weighted } from './choices.ts';
 import { familyOf, nullValue, type Value } from './values.ts';
 

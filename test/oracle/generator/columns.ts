@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Column } from '../catalog.ts';
 import { quoteName, quoteText } from '../statement.ts';
 import { at, position, sometimes, weighted, words } from './choices.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quoteName, quoteText } from '../statement.ts';
 import { at, onTable, position, type Writer } from './choices.ts';
 import { writableColumns } from './rows.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Column, Table } from '../catalog.ts';
 import { quoteName, type Statement } from '../statement.ts';
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { standalone, type Writer, weighted } from './choices.ts';
 
 const sqlModes: readonly string[] = [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { at, position, type Step, sometimes, type Writer, words } from './choices.ts';
 import { offsetTextType } from './close-values.ts';
 import { newTableName } from './tables.ts';

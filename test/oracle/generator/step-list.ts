@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Step } from './choices.ts';
 
 interface Item {
@@ -42,8 +42,8 @@ export class StepList extends fc.Arbitrary<readonly Step[]> {
     return false;
   }
 
-  shrink(_steps: readonly Step[], context: unknown): fc.Stream<Candidate> {
-    return fc.stream(smaller(context as Progress));
+  shrink(_steps: readonly Step[], context: unknown): Generator<Candidate> {
+    return smaller(context as Progress);
   }
 }
 

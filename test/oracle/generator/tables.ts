@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Catalog, Column, Table } from '../catalog.ts';
 import { quoteName } from '../statement.ts';
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quoteText } from '../statement.ts';
 import { at, weighted } from './choices.ts';
 

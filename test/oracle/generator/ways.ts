@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quoteText, type Statement } from '../statement.ts';
 import { type Step, type Writer, weighted } from './choices.ts';
 

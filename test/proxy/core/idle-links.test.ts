@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type HandshakeFacts,
@@ -115,13 +115,13 @@ const rareActs: readonly Act[] = [
   },
 ];
 
-test('a session gets a link exactly if an idle one may still be trusted, and none is forgotten', () => {
+test('a session gets a link exactly if an idle one may still be trusted, and none is forgotten', async () => {
   const act = fc.oneof(
     { arbitrary: fc.constantFrom(dial, accept, endSession, endSession), weight: 5 },
     { arbitrary: fc.constantFrom(...rareActs), weight: 1 },
   );
   const step = fc.tuple(act, fc.constantFrom('n1', 'n2'), fc.nat(12));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 150, size: 'max' }), (steps) => {
       const model = new Model();
       for (const [perform, peer, number] of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bytesEqual, concatBytes } from '../../../base/bytes.ts';
 import { CommandCode, ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
@@ -91,16 +91,16 @@ function respond(
 
 /** How many of the first `length` bytes belong to packets that are whole. */
 function wholePackets(bytes: Uint8Array, length: number): number {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const next = at + 4 + (bytes[at] ?? 0) + 256 * (bytes[at + 1] ?? 0);
     if (next > length) return at;
     at = next;
   }
 }
 
-test('the client reads what the server wrote, byte for byte, however it is cut and whenever it is confirmed', () => {
+test('the client reads what the server wrote, byte for byte, however it is cut and whenever it is confirmed', async () => {
   const reach = mustReach({ confirmedMidway: 50, confirmedAtEnd: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(dialogue, fc.nat(5), ({ capabilities, exchanges, clientCut, serverCut }, late) => {
       const session = SessionUnderTest.loggedIn(capabilities, { queuedBytesMax: 1_000_000 });
       // All commands at once: the machine has to hand them on one at a time.
@@ -121,9 +121,9 @@ test('the client reads what the server wrote, byte for byte, however it is cut a
   );
 });
 
-test('once the gate is closed, nothing that says OK follows; a whole error or silence ends the stream (H16)', () => {
+test('once the gate is closed, nothing that says OK follows; a whole error or silence ends the stream (H16)', async () => {
   const reach = mustReach({ unconfirmed: 50, reported: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(dialogue, fc.nat(), fc.boolean(), (drawn, closeAt, mayLeave) => {
       const { capabilities, exchanges, serverCut } = drawn;
       const session = SessionUnderTest.loggedIn(capabilities);
@@ -169,7 +169,7 @@ test('once the gate is closed, nothing that says OK follows; a whole error or si
   );
 });
 
-test('arbitrary bytes from either side are refused or passed on, and never cause an exception (S1)', () => {
+test('arbitrary bytes from either side are refused or passed on, and never cause an exception (S1)', async () => {
   const from = (kind: 'client-bytes' | 'server-bytes', ...packets: readonly Uint8Array[]) => {
     const valid = fc.constantFrom(...packets);
     return fc.tuple(fc.constant(kind), fc.oneof(valid, anyBytes(valid, 80)));
@@ -180,7 +180,7 @@ test('arbitrary bytes from either side are refused or passed on, and never cause
     from('server-bytes', greeting(), new Response(modern).ok().bytes, rows.bytes),
   );
   const reach = mustReach({ ended: 100, passed: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(input, { maxLength: 12 }), fc.boolean(), (inputs, isLoggedIn) => {
       const session = isLoggedIn ? SessionUnderTest.loggedIn() : new SessionUnderTest();
       for (const [kind, bytes] of inputs) session.step({ kind, bytes });

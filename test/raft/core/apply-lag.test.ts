@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../base/random.ts';
 import { defaultRaftTimings, type RaftConfig } from '../../../raft/core/config.ts';
@@ -413,11 +413,11 @@ class Cluster {
   }
 }
 
-test('with equal logs a leader comes within bounded time, and is about as well applied as the best', () => {
+test('with equal logs a leader comes within bounded time, and is about as well applied as the best', async () => {
   // Each denial costs one campaign, and lag delays a campaign by at most twice the spread.
   const ticksMax = (lagDenialsMax + 2) * (config.electionTicksMax + 2 * spread) + 50;
   const applied = fc.array(fc.nat(100), { minLength: 2, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(applied, fc.integer({ min: 1, max: 1e9 }), (indexes, seed) => {
       const cluster = new Cluster(indexes, seed);
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EntrySizes } from '../../../raft/core/entry-sizes.ts';
 import { logIndex } from '../../../raft/core/types.ts';
@@ -32,12 +32,12 @@ class Twins {
   }
 }
 
-test('the newest sizes are known, the older and the cut off are not', () => {
+test('the newest sizes are known, the older and the cut off are not', async () => {
   const actions = fc.array(
     fc.record({ isTruncation: fc.boolean(), amount: fc.integer({ min: 1, max: 12 }) }),
     { maxLength: 40 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(actions, fc.nat(20), (script, lastIndex) => {
       const twins = new Twins(lastIndex);
       for (const { isTruncation, amount } of script) {

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { InflightWindow } from '../../../raft/core/inflight-window.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 
-test('the window holds and frees what an array of appends would', () => {
+test('the window holds and frees what an array of appends would', async () => {
   const limits = fc.record({
     countMax: fc.integer({ min: 1, max: 6 }),
     bytesMax: fc.integer({ min: 1, max: 100 }),
@@ -12,7 +12,7 @@ test('the window holds and frees what an array of appends would', () => {
     fc.record({ isAdd: fc.boolean(), step: fc.integer({ min: 1, max: 5 }), bytes: fc.nat(60) }),
     { maxLength: 60 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(limits, actions, (drawn, script) => {
       const window = new InflightWindow(drawn);
       let naive: { lastIndex: number; bytes: number }[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { entryOverheadBytes } from '../../../raft/core/limits.ts';
@@ -66,7 +66,7 @@ class Twins {
   }
 }
 
-test('a log matches an array model through appends, truncations and commits', () => {
+test('a log matches an array model through appends, truncations and commits', async () => {
   const actions: fc.Arbitrary<Action[]> = fc.array(
     fc.record({
       kind: fc.constantFrom('append' as const, 'truncate' as const, 'commit' as const),
@@ -76,7 +76,7 @@ test('a log matches an array model through appends, truncations and commits', ()
     { maxLength: 60 },
   );
   const reach = mustReach({ held: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (script) => {
       const twins = new Twins();
 

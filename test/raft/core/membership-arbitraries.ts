@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { DiskId } from '../../../raft/core/disk.ts';
 import type { Member, Membership } from '../../../raft/core/membership.ts';
 import type { VoterSets } from '../../../raft/core/quorum.ts';
@@ -45,10 +45,10 @@ export const configurations: fc.Arbitrary<readonly Member[]> = fc
 
 /** A valid configuration in which some or all members have disk ids. */
 export const withDisks: fc.Arbitrary<Membership> = fc
-  .tuple(configurations, fc.infiniteStream(fc.option(disk)))
+  .tuple(configurations, fc.iterator(fc.option(disk), { minLength: Infinity }))
   .map(([members, disks]) => ({
     incoming: members.map((member) => {
-      const { value } = disks.next();
+      const { value = null } = disks.next();
       return value === null ? member : { ...member, disk: value };
     }),
     outgoing: [],

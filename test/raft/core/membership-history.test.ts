@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../raft/core/entry.ts';
 import { rememberedMembershipsMax } from '../../../raft/core/limits.ts';
@@ -28,8 +28,8 @@ const steps = fc.array(
   { maxLength: 40 },
 );
 
-test('the configuration in effect is the newest in the log, after any appends and truncations', () => {
-  fc.assert(
+test('the configuration in effect is the newest in the log, after any appends and truncations', async () => {
+  await fc.assert(
     fc.property(steps, (drawn) => {
       const history = new MembershipHistory(initial);
       let log: (MembershipRecord | null)[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applyChanges, type MemberChange } from '../../../raft/core/member-changes.ts';
 import {
@@ -35,8 +35,8 @@ function witness(id: string): Member {
   return { id: nodeId(id), kind: 'witness', address: null, promotion: null };
 }
 
-test('a membership is decoded as it was encoded', () => {
-  fc.assert(
+test('a membership is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(memberships, (membership) => {
       expect(decodeMembership(encodeMembership(membership))).toEqual({
         kind: 'membership',
@@ -46,8 +46,8 @@ test('a membership is decoded as it was encoded', () => {
   );
 });
 
-test('a record that is cut, prolonged or of another version is malformed, and nothing throws (S1)', () => {
-  fc.assert(
+test('a record that is cut, prolonged or of another version is malformed, and nothing throws (S1)', async () => {
+  await fc.assert(
     fc.property(memberships, fc.nat(), (membership, at) => {
       const bytes = encodeMembership(membership);
 
@@ -61,9 +61,9 @@ test('a record that is cut, prolonged or of another version is malformed, and no
   );
 });
 
-test('any bytes are decoded to a usable membership or to a reason (S1)', () => {
+test('any bytes are decoded to a usable membership or to a reason (S1)', async () => {
   const reach = mustReach({ membership: 20, malformed: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes(memberships.map(encodeMembership), 200), (bytes) => {
       const decoded = decodeMembership(bytes);
       reach(decoded.kind);
@@ -107,9 +107,9 @@ test('an invalid configuration is refused with the reason', () => {
   expect(faultOf([voterMember(n1), witness('n2'), learner('n3', 'voter')])).toBeNull();
 });
 
-test('learners are in no set of voters, witnesses are (I11)', () => {
+test('learners are in no set of voters, witnesses are (I11)', async () => {
   const reach = mustReach({ voter: 20, learner: 20, witness: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(memberships, (membership) => {
       const sets = voterSetsOf(membership);
       for (const side of ['incoming', 'outgoing'] as const) {
@@ -136,13 +136,13 @@ test('a joint configuration has the members of both parts, with their kinds from
   expect(voterSetsOf(membership)).toEqual({ incoming: [n2], outgoing: [n1, n2, n3] });
 });
 
-test('the same voters are the same in any order, whatever the learners and addresses', () => {
+test('the same voters are the same in any order, whatever the learners and addresses', async () => {
   expect(haveSameVoters([voterMember(n1), witness('n2')], [witness('n2'), voterMember(n1)])).toBe(
     true,
   );
   expect(haveSameVoters([voterMember(n1)], [voterMember(n1), learner('n2')])).toBe(true);
   expect(haveSameVoters([voterMember(n1)], [voterMember(n1), voterMember(n2)])).toBe(false);
-  fc.assert(
+  await fc.assert(
     fc.property(configurations, configurations, (left, right) => {
       const namesOf = (members: readonly Member[]): string[] =>
         [...voterSetsOf({ incoming: members, outgoing: [] }).incoming].sort();
@@ -158,7 +158,7 @@ test('a cluster begins with voters alone', () => {
   });
 });
 
-test('any quorum of a configuration meets any quorum of the one before, through the joint one (I11)', () => {
+test('any quorum of a configuration meets any quorum of the one before, through the joint one (I11)', async () => {
   const pairs = fc.oneof(
     { weight: 3, arbitrary: fc.tuple(configurations, configurations) },
     configurations.map(
@@ -166,7 +166,7 @@ test('any quorum of a configuration meets any quorum of the one before, through 
     ),
   );
   const reach = mustReach({ sameVoters: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, ([before, after]) => {
       const old = { incoming: before, outgoing: [] };
       const joint = { incoming: after, outgoing: before };
@@ -192,9 +192,9 @@ test('without a joint configuration, quorums of two and of five voters need not 
   expect(doQuorumsMeet(few, many)).toBe(false);
 });
 
-test('a majority is counted as the thesis says, whatever the learners say', () => {
+test('a majority is counted as the thesis says, whatever the learners say', async () => {
   const ids = fc.subarray(Array.from({ length: 9 }, (_, position) => nodeId(`n${position + 1}`)));
-  fc.assert(
+  await fc.assert(
     fc.property(memberships, ids, (membership, agreeing) => {
       const counted = hasQuorum(voterSetsOf(membership), (id) => agreeing.includes(id));
       expect(counted).toBe(isQuorumOf(membership, agreeing));
@@ -202,8 +202,8 @@ test('a majority is counted as the thesis says, whatever the learners say', () =
   );
 });
 
-test('changes lead from any configuration to any other, and back', () => {
-  fc.assert(
+test('changes lead from any configuration to any other, and back', async () => {
+  await fc.assert(
     fc.property(configurations, configurations, (before, after) => {
       const there = applyChanges(before, differences(before, after));
       const back = applyChanges(after, differences(after, before));

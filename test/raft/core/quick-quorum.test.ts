@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { QuickQuorum } from '../../../raft/core/quick-quorum.ts';
 import { hasQuorum, type VoterSets } from '../../../raft/core/quorum.ts';
@@ -21,9 +21,9 @@ test('a round goes to all followers until some have responded', () => {
   expect(new QuickQuorum().followersOf(three, n1)).toBeNull();
 });
 
-test('the chosen followers are voters and form a quorum with the leader, in any configuration', () => {
+test('the chosen followers are voters and form a quorum with the leader, in any configuration', async () => {
   const reach = mustReach({ named: 15 });
-  fc.assert(
+  await fc.assert(
     fc.property(voterSets, fc.subarray(voterIds), (sets, answered) => {
       const named = learned(answered.filter((id) => id !== n1)).followersOf(sets, n1);
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   hasQuorum,
@@ -16,9 +16,9 @@ function isMajorityOfEach({ incoming, outgoing }: VoterSets, who: ReadonlySet<No
     .every((set) => set.filter((id) => who.has(id)).length * 2 > set.length);
 }
 
-test('the number a quorum has reached is the highest that a majority of each set has', () => {
+test('the number a quorum has reached is the highest that a majority of each set has', async () => {
   const indexes = fc.array(fc.nat(20), { minLength: ids.length, maxLength: ids.length });
-  fc.assert(
+  await fc.assert(
     fc.property(sets, indexes, (voterSets, values) => {
       const reachedBy = (id: NodeId): number => values[ids.indexOf(id)] ?? 0;
 
@@ -31,8 +31,8 @@ test('the number a quorum has reached is the highest that a majority of each set
   );
 });
 
-test('a quorum is a majority of each set, and no more is asked', () => {
-  fc.assert(
+test('a quorum is a majority of each set, and no more is asked', async () => {
+  await fc.assert(
     fc.property(sets, fc.subarray(ids), (voterSets, who) => {
       const present = new Set(who);
 
@@ -43,12 +43,12 @@ test('a quorum is a majority of each set, and no more is asked', () => {
   );
 });
 
-test('a vote is won, lost or open as all ways the missing voters could vote say', () => {
+test('a vote is won, lost or open as all ways the missing voters could vote say', async () => {
   const votes = fc.array(fc.constantFrom(true, false, undefined), {
     minLength: ids.length,
     maxLength: ids.length,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sets, votes, (voterSets, values) => {
       const cast = new Map<NodeId, boolean>();
       for (const [position, id] of ids.entries()) {
@@ -67,8 +67,8 @@ test('a vote is won, lost or open as all ways the missing voters could vote say'
   );
 });
 
-test('any two quorums of one configuration share a node (HAZARDS I11)', () => {
-  fc.assert(
+test('any two quorums of one configuration share a node (HAZARDS I11)', async () => {
+  await fc.assert(
     fc.property(sets, fc.subarray(ids), (voterSets, who) => {
       const these = new Set(who);
       const others = new Set(ids.filter((id) => !these.has(id)));

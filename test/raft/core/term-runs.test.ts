@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logStart, TermRuns } from '../../../raft/core/term-runs.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
@@ -36,8 +36,8 @@ function build(script: readonly Action[]): { runs: TermRuns; terms: number[] } {
   return { runs, terms };
 }
 
-test('the term at every index is what an array of all terms says', () => {
-  fc.assert(
+test('the term at every index is what an array of all terms says', async () => {
+  await fc.assert(
     fc.property(actions, (script) => {
       const { runs, terms } = build(script);
 
@@ -50,8 +50,8 @@ test('the term at every index is what an array of all terms says', () => {
   );
 });
 
-test('conflict back-up finds the newest entry at or before an index whose term is not above', () => {
-  fc.assert(
+test('conflict back-up finds the newest entry at or before an index whose term is not above', async () => {
+  await fc.assert(
     fc.property(actions, fc.nat(50), fc.nat(40), (script, index, termMax) => {
       const { runs, terms } = build(script);
 

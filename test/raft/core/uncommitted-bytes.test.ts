@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex } from '../../../raft/core/types.ts';
 import { UncommittedBytes } from '../../../raft/core/uncommitted-bytes.ts';
 
-test('the bytes counted are those of the proposals that are not wholly committed', () => {
+test('the bytes counted are those of the proposals that are not wholly committed', async () => {
   const actions = fc.array(
     fc.record({ isCommit: fc.boolean(), count: fc.integer({ min: 1, max: 4 }), bytes: fc.nat(50) }),
     { maxLength: 60 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(actions, fc.integer({ min: 1, max: 200 }), (script, bytesMax) => {
       const uncommitted = new UncommittedBytes(bytesMax);
       let naive: { lastIndex: number; bytes: number }[] = [];

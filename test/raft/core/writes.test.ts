@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
@@ -97,7 +97,7 @@ class Twins {
   }
 }
 
-test('the persisted index never counts what the disk does not have as the log has it (HAZARDS R13)', () => {
+test('the persisted index never counts what the disk does not have as the log has it (HAZARDS R13)', async () => {
   const actions: fc.Arbitrary<Action[]> = fc.array(
     fc.record({
       kind: fc.constantFrom('append' as const, 'overwrite' as const, 'complete' as const),
@@ -106,7 +106,7 @@ test('the persisted index never counts what the disk does not have as the log ha
     { maxLength: 50 },
   );
   const reach = mustReach({ allDone: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (script) => {
       const twins = new Twins();
       for (const action of script) {

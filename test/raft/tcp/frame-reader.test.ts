@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
 import { FrameKind, FrameReader, frameOf } from '../../../raft/tcp/frame-reader.ts';
@@ -19,8 +19,8 @@ function chunks(bytes: Uint8Array, lengths: readonly number[]): Uint8Array[] {
   return cut;
 }
 
-test('frames come out as they went in, however a socket cuts them', () => {
-  fc.assert(
+test('frames come out as they went in, however a socket cuts them', async () => {
+  await fc.assert(
     fc.property(
       frames,
       fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 5 }),

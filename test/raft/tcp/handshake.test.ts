@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
 import { logIndex, type NodeId } from '../../../raft/core/types.ts';
@@ -111,7 +111,7 @@ test('a hello of a later version is refused for the version, whatever else it ho
   });
 });
 
-test('a damaged hello or answer is accepted or refused, never a throw (S1)', () => {
+test('a damaged hello or answer is accepted or refused, never a throw (S1)', async () => {
   const hellos = anyBytes(fc.constant(encodeHello(hello, 'plain')), 100);
   const answers = anyBytes(
     fc.constant(
@@ -120,7 +120,7 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', () 
     100,
   );
   const reach = mustReach({ accepted: 20, refused: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(hellos, answers, (said, answered) => {
       const { kind } = validateHello(said, here, plain);
       expect(kind).toMatch(/accepted|refused/);
@@ -131,8 +131,8 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', () 
   );
 });
 
-test('no input makes the validation of a hello throw (S1)', () => {
-  fc.assert(
+test('no input makes the validation of a hello throw (S1)', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), (bytes) => {
       expect(validateHello(bytes, here, plain)).toMatchObject({
         kind: 'refused',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { DiskId } from '../../../raft/core/disk.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { type Membership, membershipOfVoters, voterMember } from '../../../raft/core/membership.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
 import { concatBytes, utf8 } from '../../../base/bytes.ts';
@@ -16,12 +16,12 @@ import { message } from './wire-arbitraries.ts';
 
 const encodeFrame = (messages: readonly Message[]) => concatBytes(encodePieces(messages));
 
-test('packing into several buffers gives the same bytes, and does not copy large values', () => {
+test('packing into several buffers gives the same bytes, and does not copy large values', async () => {
   const bytes = fc
     .constantFrom(0, 9, 65_535, 65_536, 70_000)
     .map((length) => new Uint8Array(length).fill(7));
   const tuple = fc.array(fc.oneof(fc.nat(), fc.boolean(), bytes), { maxLength: 20, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(tuple, { maxLength: 3 }), (values) => {
       const pieces = packBuffers(values);
 
@@ -34,24 +34,24 @@ test('packing into several buffers gives the same bytes, and does not copy large
   );
 });
 
-test('every message comes back as it was sent', () => {
-  fc.assert(
+test('every message comes back as it was sent', async () => {
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 6 }), (messages) => {
       expect(decodeFrame(encodeFrame(messages))).toEqual({ kind: 'messages', messages });
     }),
   );
 });
 
-test('the size a message is counted with is never less than what it takes', () => {
-  fc.assert(
+test('the size a message is counted with is never less than what it takes', async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       expect(wireBytes(sent)).toBeGreaterThanOrEqual(encodeFrame([sent]).length);
     }),
   );
 });
 
-test('a frame that was cut anywhere is refused', () => {
-  fc.assert(
+test('a frame that was cut anywhere is refused', async () => {
+  await fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 3 }),
       fc.nat(),
@@ -64,10 +64,10 @@ test('a frame that was cut anywhere is refused', () => {
   );
 });
 
-test('a frame with flipped bits is refused or is another valid frame, never a throw', () => {
+test('a frame with flipped bits is refused or is another valid frame, never a throw', async () => {
   const flip = fc.record({ at: fc.nat(), mask: fc.integer({ min: 1, max: 255 }) });
   const reach = mustReach({ messages: 30, malformed: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 3 }),
       flip,
@@ -88,10 +88,10 @@ test('a frame with flipped bits is refused or is another valid frame, never a th
   );
 });
 
-test('any bytes are refused or understood, never a throw (S1)', () => {
+test('any bytes are refused or understood, never a throw (S1)', async () => {
   const frames = message.map((one) => encodeFrame([one]));
   const reach = mustReach({ messages: 50, malformed: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes(frames, 300), (bytes) => {
       const { kind } = decodeFrame(bytes);
       expect(['messages', 'malformed']).toContain(kind);

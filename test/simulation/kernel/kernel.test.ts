@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { AssertionFailure } from '../../../base/assert.ts';
 import { EventQueue } from './event-queue.ts';
@@ -12,8 +12,8 @@ function newSimulation(seed = 1): Simulation {
   return new Simulation({ seed, trace: new Trace() });
 }
 
-test('events run in order of time, and simultaneous ones in the order they were scheduled', () => {
-  fc.assert(
+test('events run in order of time, and simultaneous ones in the order they were scheduled', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ atUs: fc.nat(20), isCancelled: fc.boolean() }), { maxLength: 60 }),
       (plan) => {

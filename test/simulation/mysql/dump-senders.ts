@@ -207,7 +207,7 @@ export class DumpSenders {
   }
 
   #sendEvents(sender: Sender, chunk: Uint8Array, pieces: PacketPiece[]): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const end = at + eventSizeAt(chunk, at);
       const isLast = end === chunk.length;
       const asks =

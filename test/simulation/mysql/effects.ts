@@ -27,11 +27,7 @@ export type SimWork =
   | 'shut-down';
 
 export type SimTimer =
-  | 'lock-wait'
-  | 'wait-for-executed'
-  | 'connect-retry'
-  | 'heartbeat'
-  | 'end-dumps';
+  'lock-wait' | 'wait-for-executed' | 'connect-retry' | 'heartbeat' | 'end-dumps';
 
 /** The outputs of the server, in order. */
 export type SimMysqlEffect =

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
 import { decodeEvent, encodeEvent } from '../../../mysql-bridge/formats/binlog/event-codec.ts';
@@ -31,8 +31,8 @@ const edit: fc.Arbitrary<RowEdit> = fc
   })
   .filter(({ before, after }) => before !== null || after !== null);
 
-test('the product reads every written event, with its position, checksum and rows', () => {
-  fc.assert(
+test('the product reads every written event, with its position, checksum and rows', async () => {
+  await fc.assert(
     fc.property(fc.array(edit, { maxLength: 12 }), (edits) => {
       const bytes = buildTransaction({ edits, schemaChange: null }, stamp);
 

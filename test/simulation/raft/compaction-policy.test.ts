@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
 import { mustReach } from '../../support/must-reach.ts';
@@ -64,7 +64,7 @@ test('a witness goes by what the others have applied, and no further than its ow
   expect(compactionIndex(facts({ applied: null, commit: 5000, others: [7] }), limits)).toBe(7);
 });
 
-test('no entry is compacted that is unapplied, or that is needed and not in a snapshot', () => {
+test('no entry is compacted that is unapplied, or that is needed and not in a snapshot', async () => {
   const index = fc.nat(300);
   const drawn = fc.record({
     firstIndex: fc.integer({ min: 1, max: 200 }),
@@ -75,7 +75,7 @@ test('no entry is compacted that is unapplied, or that is needed and not in a sn
     entryBytes: fc.integer({ min: 1, max: 5000 }),
   });
   const reach = mustReach({ compacted: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(drawn, (given) => {
       const found = compactionIndex(facts(given), limits);
 

@@ -47,8 +47,7 @@ export class FlowPolicy {
       if (!replicas.some((replica) => replica.id === id)) this.#paces.delete(id);
     }
     const states = replicas.map((replica) => {
-      const pace = this.#paces.get(replica.id) ?? new ApplierPace();
-      this.#paces.set(replica.id, pace);
+      const pace = this.#paces.getOrInsertComputed(replica.id, () => new ApplierPace());
       pace.poll(replica.appliedIndex, costs, nowMs);
       return { ...replica, state: pace.state(costs, nowMs) };
     });

@@ -37,7 +37,7 @@ export async function listTransaction(source: DecisionLog, gtid: Gtid): Promise<
   const listing = new Listing();
   const scanner = new EventScanner(listing);
   for await (const events of content.events) {
-    for (let at = 0; at < events.length; ) at += scanner.push(events.subarray(at));
+    for (let at = 0; at < events.length;) at += scanner.push(events.subarray(at));
     if (listing.lines.length > linesMax)
       return [...listing.lines.slice(0, linesMax), '-- More follows, and is not shown.'];
   }

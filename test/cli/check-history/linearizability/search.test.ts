@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../cli/check-history/history.ts';
 import { searchLinearization } from '../../../../cli/check-history/linearizability/search.ts';
@@ -50,9 +50,9 @@ function rowOf({ f, input, output, callAt, endAt }: Operation): {
   };
 }
 
-test('the order that is found is one that can have happened', () => {
+test('the order that is found is one that can have happened', async () => {
   const reach = mustReach({ found: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryTable, (table) => {
       const result = searchLinearization(table, limits);
       if (result.kind !== 'linearizable') return;
@@ -74,9 +74,9 @@ test('the order that is found is one that can have happened', () => {
   );
 });
 
-test('a history is linearizable until just before the end of the blocked operation', () => {
+test('a history is linearizable until just before the end of the blocked operation', async () => {
   const reach = mustReach({ blocked: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryTable, (table) => {
       const result = searchLinearization(table, limits);
       if (result.kind !== 'impossible') return;
@@ -106,14 +106,14 @@ function upTo(table: TransitionTable, position: number): TransitionTable {
   return tableOf(rows, { stateCount, initial: table.initial });
 }
 
-test('with unique values the fast check agrees with the search', () => {
+test('with unique values the fast check agrees with the search', async () => {
   const sketch = fc.record({
     f: fc.constantFrom('read', 'write'),
     output: fc.integer({ min: 0, max: 6 }),
     outcome: arbitraryOutcome,
   });
   const reach = mustReach({ linearizable: 300, impossible: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 10 }), (operations) => {
       // The position in the history is a unique value.
       const numbered = operations.map((operation) =>
@@ -167,8 +167,8 @@ test('a history that would take too much memory is not begun', () => {
   expect(result).toMatchObject({ kind: 'undecided', steps: 0 });
 });
 
-test('a small cache costs steps, but does not change the result', () => {
-  fc.assert(
+test('a small cache costs steps, but does not change the result', async () => {
+  await fc.assert(
     fc.property(arbitraryTable, (table) => {
       const small = searchLinearization(table, { ...limits, memoryBytesMax: 2000 });
       expect(small.kind).toBe(searchLinearization(table, limits).kind);

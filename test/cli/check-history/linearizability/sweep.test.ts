@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { searchLinearization } from '../../../../cli/check-history/linearizability/search.ts';
 import { sweep } from '../../../../cli/check-history/linearizability/sweep.ts';
@@ -61,9 +61,9 @@ for (const { what, operation, move } of [
     move: fc.oneof(written, exchanged),
   },
 ]) {
-  test(`for ${what}, the sweep and the search agree on the result and the blocked operation`, () => {
+  test(`for ${what}, the sweep and the search agree on the result and the blocked operation`, async () => {
     const reach = mustReach({ linearizable: 300, impossible: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryTable(operation, move), (table) => {
         const { steps: _, ...expected } = searchLinearization(table, limits);
         const { steps, ...found } = sweep(table, limits);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ConsistencyRules } from '../../../../cli/check-history/list-append/consistency.ts';
 import { nameOfCycle } from '../../../../cli/check-history/list-append/cycle-kinds.ts';
@@ -83,9 +83,9 @@ function dropRealTimeCycles(edges: readonly Edge[]): readonly Edge[] {
   );
 }
 
-test('the worst kind of cycle in each group is found, with its shortest example', () => {
+test('the worst kind of cycle in each group is found, with its shortest example', async () => {
   const reach = mustReach({ none: 100, some: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(edgesArbitrary.map(dropRealTimeCycles), (edges) => {
       const all = simpleCycles(edges);
       const found = cyclesFound(graphOf(edges), allRules, 1_000_000);
@@ -126,10 +126,10 @@ test('an auxiliary node does not count as a step of a cycle', () => {
   expect(found.map((cycle) => cycle.map(({ from }) => from))).toEqual([[0, 1, 2, 4]]);
 });
 
-test('snapshot isolation sees a cycle exactly if there is one without two rw side by side', () => {
+test('snapshot isolation sees a cycle exactly if there is one without two rw side by side', async () => {
   const rules: ConsistencyRules = { antiDependencies: 'apart', stableReads: true, realTime: false };
   const reach = mustReach({ none: 100, some: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(edgesArbitrary, fc.constantFrom(0, 1_000_000), (edges, stepsMax) => {
       const data = edges.filter(([, , kind]) => kind !== realtime);
       const names = simpleCycles(data).map(nameOfCycle);
@@ -143,9 +143,9 @@ test('snapshot isolation sees a cycle exactly if there is one without two rw sid
   );
 });
 
-test('a cycle is shown even if no step of a search is allowed', () => {
+test('a cycle is shown even if no step of a search is allowed', async () => {
   const reach = mustReach({ cycle: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(edgesArbitrary, (edges) => {
       const found = cyclesFound(graphOf(edges), allRules, 0);
       expect(found.length > 0).toBe(simpleCycles(edges).length > 0);
@@ -182,9 +182,9 @@ function writtenOut(graph: Graph): string[] {
   return [...pairs].sort();
 }
 
-test('readers of the last version come before everyone whose append no read shows, but not before themselves', () => {
+test('readers of the last version come before everyone whose append no read shows, but not before themselves', async () => {
   const kinds = ['rx', 'ax', 'rx ax'];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...kinds), { minLength: 1, maxLength: 9 }), (reported) => {
       const operations = concurrent(
         ...reported.map((steps, position) => steps.replace('ax', `ax${position}`)),
@@ -203,9 +203,9 @@ test('readers of the last version come before everyone whose append no read show
   );
 });
 
-test('time orders exactly the transactions of which one ended before the other began', () => {
+test('time orders exactly the transactions of which one ended before the other began', async () => {
   const span = fc.tuple(fc.nat(20), fc.nat(10), fc.constantFrom('ok', 'ok', 'info', 'fail'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(span, { minLength: 1, maxLength: 12 }), (spans) => {
       const operations = concurrent(
         ...spans

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../../base/random.ts';
 import type { Operation } from '../../../../cli/check-history/history.ts';
@@ -29,11 +29,11 @@ const planted: Readonly<Record<string, () => Operation[]>> = {
 
 test.each(Object.keys(planted))(
   '%s planted in a valid history is the only anomaly at each level that forbids it',
-  (name) => {
+  async (name) => {
     const anomaly = planted[name]?.() ?? [];
     const alone = consistencyLevels.map((level) => namesOf(anomaly, level));
     expect(alone.flat()).toContain(name);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.nat(1), (seed, position) => {
         const valid = runStore({
           random: new SeededRandom(seed),

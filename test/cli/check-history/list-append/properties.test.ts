@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../../base/random.ts';
 import type { HistoryValue, Operation, Outcome } from '../../../../cli/check-history/history.ts';
@@ -31,8 +31,8 @@ const storeArbitrary = fc.record({
   infoPercent: fc.constantFrom(0, 5, 30),
 });
 
-test('the history of a strict serializable store is accepted at every level', () => {
-  fc.assert(
+test('the history of a strict serializable store is accepted at every level', async () => {
+  await fc.assert(
     fc.property(storeArbitrary, ({ seed, ...options }) => {
       const random = new SeededRandom(seed);
       const operations = runStore({ ...options, random, isolation: 'strict-serializable' });
@@ -42,9 +42,9 @@ test('the history of a strict serializable store is accepted at every level', ()
   );
 });
 
-test('the history of a snapshot store passes snapshot isolation, and serializable finds its write skew', () => {
+test('the history of a snapshot store passes snapshot isolation, and serializable finds its write skew', async () => {
   let skewCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(storeArbitrary, ({ seed, ...options }) => {
       const random = new SeededRandom(seed);
       const operations = runStore({ ...options, random, isolation: 'snapshot-isolation' });
@@ -59,9 +59,9 @@ test('the history of a snapshot store passes snapshot isolation, and serializabl
   expect(skewCount).toBeGreaterThan(10);
 });
 
-test('a level accepts what a stronger one accepts', () => {
+test('a level accepts what a stronger one accepts', async () => {
   const reach = mustReach({ compared: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(tinyHistory(false), (operations) => {
       for (const level of consistencyLevels) {
         if (check(operations, level).kind === 'invalid') continue;
@@ -75,9 +75,9 @@ test('a level accepts what a stronger one accepts', () => {
   );
 });
 
-test('a history is accepted as serializable exactly if some serial order explains it', () => {
+test('a history is accepted as serializable exactly if some serial order explains it', async () => {
   const reach = mustReach({ valid: 100, invalid: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(tinyHistory(false), (operations) => {
       const isValid = namesOf(operations, 'serializable').length === 0;
       expect(isValid).toBe(hasSerialOrder(operations, false));
@@ -87,9 +87,9 @@ test('a history is accepted as serializable exactly if some serial order explain
   );
 });
 
-test('a history is accepted as strict serializable exactly if a serial order in real time explains it', () => {
+test('a history is accepted as strict serializable exactly if a serial order in real time explains it', async () => {
   const reach = mustReach({ valid: 100, invalid: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(tinyHistory(false), (operations) => {
       const isValid = namesOf(operations, 'strict-serializable').length === 0;
       expect(isValid).toBe(hasSerialOrder(operations, true));
@@ -99,9 +99,9 @@ test('a history is accepted as strict serializable exactly if a serial order in 
   );
 });
 
-test('a history that shows the order of all appends is accepted by snapshot isolation exactly if snapshots explain it', () => {
+test('a history that shows the order of all appends is accepted by snapshot isolation exactly if snapshots explain it', async () => {
   const reach = mustReach({ valid: 100, invalid: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(tinyHistory(true), (operations) => {
       const isValid = namesOf(operations, 'snapshot-isolation').length === 0;
       expect(isValid).toBe(hasSnapshotOrder(operations));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../../base/random.ts';
 import type { Operation } from '../../../../cli/check-history/history.ts';
@@ -44,8 +44,8 @@ function honestBank(seed: number): Operation[] {
   return operationsOf(sketches);
 }
 
-test('the history of a bank that keeps its money is valid', () => {
-  fc.assert(
+test('the history of a bank that keeps its money is valid', async () => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const operations = honestBank(seed);
       fc.pre(operations.some(({ f }) => f === 'read'));
@@ -54,8 +54,8 @@ test('the history of a bank that keeps its money is valid', () => {
   );
 });
 
-test('one unit too much in any read is found, with the first read it differs from', () => {
-  fc.assert(
+test('one unit too much in any read is found, with the first read it differs from', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.nat(), (seed, position) => {
       const operations = honestBank(seed);
       const reads = operations.filter(({ f }) => f === 'read');

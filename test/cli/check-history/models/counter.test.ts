@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCounter } from '../../../../cli/check-history/models/counter.ts';
 import { mustReach } from '../../../support/must-reach.ts';
@@ -22,9 +22,9 @@ const sketch = fc.record({
   outcome: arbitraryOutcome,
 });
 
-test('what is linearizable is within the bounds, and a single read out of them is not linearizable', () => {
+test('what is linearizable is within the bounds, and a single read out of them is not linearizable', async () => {
   const reach = mustReach({ linearizable: 100, valid: 100, invalid: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryOperations(sketch), (operations) => {
       fc.pre(operations.some(({ f, outcome }) => f === 'read' && outcome === 'ok'));
       const { kind } = counter.check(operations, limits);
@@ -39,12 +39,12 @@ test('what is linearizable is within the bounds, and a single read out of them i
   );
 });
 
-test('with one read and steps of one, the bounds say exactly what is linearizable', () => {
+test('with one read and steps of one, the bounds say exactly what is linearizable', async () => {
   const units = arbitraryOperations(sketch.map((one) => ({ ...one, input: 1 }))).map((all) => {
     const [first] = all.filter(({ f, outcome }) => f === 'read' && outcome === 'ok');
     return all.filter((operation) => operation.f === 'add' || operation === first);
   });
-  fc.assert(
+  await fc.assert(
     fc.property(units, (operations) => {
       fc.pre(operations.some(({ f }) => f === 'read'));
       const expected = isLinearizable(operations, 0, counterStep) ? 'valid' : 'invalid';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { HistoryValue, Operation, Outcome } from '../../../../cli/check-history/history.ts';
 import { createLongForkModel } from '../../../../cli/check-history/models/long-fork.ts';
@@ -151,10 +151,10 @@ test.each<[why: string, operations: Operation[], message: RegExp]>([
   expect(() => check(operations)).toThrow(message);
 });
 
-test('reads of one group are accepted exactly if of any two one saw all that the other did', () => {
+test('reads of one group are accepted exactly if of any two one saw all that the other did', async () => {
   const reach = mustReach({ valid: 50, forked: 50 });
   const keys = [0, 1, 2];
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.uniqueArray(fc.nat(2), { maxLength: 3 }), { minLength: 1, maxLength: 5 }),
       (views) => {

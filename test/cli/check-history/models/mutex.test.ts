@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createMutex } from '../../../../cli/check-history/models/mutex.ts';
 import { arbitraryOperations, arbitraryOutcome } from '../support/arbitrary.ts';
@@ -9,12 +9,12 @@ const mutex = createMutex();
 const acquire = { f: 'acquire' };
 const release = { f: 'release' };
 
-test('a mutex agrees with trying all orders, whatever the history', () => {
+test('a mutex agrees with trying all orders, whatever the history', async () => {
   const sketch = fc.record({
     f: fc.constantFrom('acquire', 'release'),
     outcome: arbitraryOutcome,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 8 }), (operations) => {
       const expected = isLinearizable(operations, false, mutexStep) ? 'valid' : 'invalid';
       expect(mutex.check(operations, limits).kind).toBe(expected);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../../base/random.ts';
 import {
@@ -23,7 +23,7 @@ import { isLinearizable, registerStep } from '../support/oracle.ts';
 const register = createRegister();
 const casRegister = createCasRegister();
 
-test('a register agrees with trying all orders, whatever the history', () => {
+test('a register agrees with trying all orders, whatever the history', async () => {
   const sketch = fc.record({
     f: fc.constantFrom('read', 'write'),
     input: fc.integer({ min: 1, max: 3 }),
@@ -31,7 +31,7 @@ test('a register agrees with trying all orders, whatever the history', () => {
     outcome: arbitraryOutcome,
   });
   const normal = sketch.map((one) => (one.f === 'read' ? { ...one, input: null } : one));
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryOperations(normal), (operations) => {
       const expected = isLinearizable(operations, null, registerStep) ? 'valid' : 'invalid';
       expect(register.check(operations, limits).kind).toBe(expected);
@@ -40,14 +40,14 @@ test('a register agrees with trying all orders, whatever the history', () => {
   );
 });
 
-test('a compare-and-set register agrees with trying all orders, whatever the history', () => {
+test('a compare-and-set register agrees with trying all orders, whatever the history', async () => {
   const value = fc.integer({ min: 1, max: 3 });
   const sketch = fc.oneof(
     fc.record({ f: fc.constant('write'), input: value, outcome: arbitraryOutcome }),
     fc.record({ f: fc.constant('read'), output: value, outcome: arbitraryOutcome }),
     fc.record({ f: fc.constant('cas'), input: fc.tuple(value, value), outcome: arbitraryOutcome }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 8 }), (operations) => {
       const expected = isLinearizable(operations, null, registerStep) ? 'valid' : 'invalid';
       expect(casRegister.check(operations, limits).kind).toBe(expected);
@@ -56,14 +56,14 @@ test('a compare-and-set register agrees with trying all orders, whatever the his
   );
 });
 
-test('the reported counterexample is itself not linearizable', () => {
+test('the reported counterexample is itself not linearizable', async () => {
   const value = fc.integer({ min: 1, max: 2 });
   const sketch = fc.oneof(
     fc.record({ f: fc.constant('write'), input: value, outcome: arbitraryOutcome }),
     fc.record({ f: fc.constant('read'), output: value, outcome: fc.constant('ok' as const) }),
   );
   const reach = mustReach({ shrunk: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 8 }), (operations) => {
       const verdict = casRegister.check(operations, limits);
       const [anomaly] = verdict.kind === 'invalid' ? verdict.anomalies : [];

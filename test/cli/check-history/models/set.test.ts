@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../../base/random.ts';
 import type { HistoryValue, Operation } from '../../../../cli/check-history/history.ts';
@@ -35,16 +35,16 @@ function honestSet(seed: number): Operation[] {
 }
 
 for (const model of [set, setFull]) {
-  test(`the history of a set that loses nothing is valid for ${model.name}`, () => {
-    fc.assert(
+  test(`the history of a set that loses nothing is valid for ${model.name}`, async () => {
+    await fc.assert(
       fc.property(fc.integer(), (seed) => {
         expect(model.check(honestSet(seed), limits).kind).toBe('valid');
       }),
     );
   });
 
-  test(`any acknowledged element missing from the last read is lost for ${model.name}`, () => {
-    fc.assert(
+  test(`any acknowledged element missing from the last read is lost for ${model.name}`, async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.nat(), (seed, position) => {
         const operations = honestSet(seed);
         const adds = operations.filter(({ f, outcome }) => f === 'add' && outcome === 'ok');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { HistoryValue } from '../../../../cli/check-history/history.ts';
 import { readValue } from '../../../../cli/check-history/parse/read-history.ts';
@@ -130,8 +130,8 @@ const arbitraryEdn: fc.Arbitrary<{ text: string; value: HistoryValue }> = fc.let
   ),
 })).form;
 
-test('any EDN value is parsed correctly, in chunks of any length', () => {
-  fc.assert(
+test('any EDN value is parsed correctly, in chunks of any length', async () => {
+  await fc.assert(
     fc.property(arbitraryEdn, fc.integer({ min: 1, max: 9 }), ({ text, value }, pieceLength) => {
       const line = `{:process 0, :type :invoke, :f :txn, :value ${text}}`;
       const [operation] = parse(line, { pieceLength, format: 'edn' }).operations;

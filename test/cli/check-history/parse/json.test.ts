@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { HistoryValue } from '../../../../cli/check-history/history.ts';
 import { parse } from './support.ts';
@@ -28,7 +28,7 @@ test('integers beyond 2^53 stay exact', () => {
   expect(operation?.input).toEqual([9007199254740993n, -1, 100, 0.5]);
 });
 
-test('any JSON value is read as JSON.parse reads it, in chunks of any length', () => {
+test('any JSON value is read as JSON.parse reads it, in chunks of any length', async () => {
   const plain = (value: unknown): HistoryValue => {
     if (Array.isArray(value)) return value.map(plain);
     if (typeof value === 'object' && value !== null) {
@@ -36,12 +36,12 @@ test('any JSON value is read as JSON.parse reads it, in chunks of any length', (
     }
     return value as HistoryValue;
   };
-  const json = fc.jsonValue({ noUnicodeString: false }).filter((value) => {
+  const json = fc.jsonValue({ stringUnit: 'binary' }).filter((value) => {
     const text = JSON.stringify(value);
     // Keywords lose their colon, and integers that are not exact are another test.
     return !/":[A-Za-z]/.test(text) && !/\d{16}/.test(text) && !text.includes('-0');
   });
-  fc.assert(
+  await fc.assert(
     fc.property(json, fc.integer({ min: 1, max: 9 }), (value, pieceLength) => {
       const [operation] = parse(invoke(JSON.stringify(value)), { pieceLength }).operations;
       expect(operation?.input).toEqual(plain(value));

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OperationalError } from '../../../../base/errors.ts';
 import { checkHistory } from '../../../../cli/check-history/check-history.ts';
@@ -155,9 +155,9 @@ const arbitraryText = fc.oneof(
     .map((parts) => parts.join('')),
 );
 
-test('whatever the text, it is a history or refused with a code of ours', () => {
+test('whatever the text, it is a history or refused with a code of ours', async () => {
   const reach = mustReach({ read: 30, refused: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryText, fc.constantFrom(...historyFormats), (text, format) => {
       try {
         parse(text, { format, pieceLength: 3 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Operation, Outcome } from '../../../../cli/check-history/history.ts';
 import { operationsOf, type Sketch } from './build.ts';
 

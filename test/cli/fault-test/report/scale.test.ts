@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { linearScale, logScale, tickText } from '../../../../cli/fault-test/report/scale.ts';
 
@@ -13,9 +13,9 @@ test('a logarithmic axis of few decades marks 1, 2 and 5, one of many marks powe
   expect(logScale(0.1, 900).ticks).toEqual([0.1, 1, 10, 100, 1000]);
 });
 
-test('values within the range map onto the axis in ascending order', () => {
+test('values within the range map onto the axis in ascending order', async () => {
   const amount = fc.double({ min: 0.001, max: 1e6, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(amount, amount, (one, other) => {
       const [low, high] = [Math.min(one, other), Math.max(one, other)];
       for (const scale of [linearScale(high), logScale(low, high)]) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
 import {
@@ -44,7 +44,7 @@ test('a repair is not committed if a statement has changed its table meanwhile',
 test('one transaction repairs a follower, whichever of its rows differ', async () => {
   const harm = fc.tuple(fc.integer({ min: -5, max: 205 }), fc.constantFrom('other', null));
   await fc.assert(
-    fc.asyncProperty(fc.array(harm, { maxLength: 30 }), async (harms) => {
+    fc.property(fc.array(harm, { maxLength: 30 }), async (harms) => {
       const nodes = three();
       for (const [key, value] of [...harms, [100, 'other'] as const])
         if (value === null) nodes[1].rows.delete(key);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { AssemblerEffect } from '../../../../mysql-bridge/formats/binlog/assembler-effects.ts';
 import { buildEvent } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
@@ -47,13 +47,13 @@ test('the longest file name is taken, and one that begins with a byte order mark
   }
 });
 
-test('every name that is taken goes back in an ack byte by byte', () => {
+test('every name that is taken goes back in an ack byte by byte', async () => {
   const names = fc.oneof(
     fc.uint8Array({ maxLength: 600 }),
     fc.string({ unit: 'grapheme', maxLength: 200 }).map(bytesOf),
   );
   const reach = mustReach({ taken: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, (name) => {
       const effect = rotateTo(name);
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BinlogError } from '../../../../mysql-bridge/formats/binlog/binlog-error.ts';
 import {
@@ -36,8 +36,8 @@ test('a closed file is recognized, and its STOP event is not damage', () => {
   });
 });
 
-test('the result does not depend on the size of the chunks', () => {
-  fc.assert(
+test('the result does not depend on the size of the chunks', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 300 }), (chunkBytes) => {
       expect(scan(bytes, chunkBytes)).toEqual(scan(bytes));
     }),
@@ -59,10 +59,10 @@ test('a file that is truncated anywhere yields the complete transactions before 
   }
 });
 
-test('a flipped byte ends the scan before its transaction', () => {
+test('a flipped byte ends the scan before its transaction', async () => {
   const { transactions } = scan(bytes);
   const positions = fc.integer({ min: Number(fileHeadEnd), max: bytes.length - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(positions, fc.integer({ min: 1, max: 255 }), (at, mask) => {
       const flipped = bytes.with(at, (bytes[at] ?? 0) ^ mask);
 
@@ -113,9 +113,9 @@ test('a transaction whose length is wrong is damage', () => {
   expect(end.damage).toMatch(/its length says/);
 });
 
-test('arbitrary bytes after the header cause no exception', () => {
+test('arbitrary bytes after the header cause no exception', async () => {
   const reach = mustReach({ scanned: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       const found = scanOrRefusal(
         Uint8Array.of(...fileOf(fileBuilder().add(2, queryBody('x'))), ...noise),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BinlogError } from '../../../../mysql-bridge/formats/binlog/binlog-error.ts';
 import {
@@ -31,8 +31,8 @@ const payloads: fc.Arbitrary<EntryPayload> = fc
     events,
   }));
 
-test('every payload round-trips', () => {
-  fc.assert(
+test('every payload round-trips', async () => {
+  await fc.assert(
     fc.property(payloads, (payload) => {
       const encoded = encodeEntryPayload(payload);
       const { events, ...header } = payload;
@@ -78,13 +78,13 @@ describe('malformed bytes are refused', () => {
     );
   });
 
-  test('any bytes give a payload that encodes to them, or a refusal', () => {
+  test('any bytes give a payload that encodes to them, or a refusal', async () => {
     const flipped = fc.tuple(payloads, fc.nat(), fc.nat(255)).map(([payload, at, byte]) => {
       const bytes = encodeEntryPayload(payload);
       return bytes.with(at % bytes.length, byte);
     });
     const reach = mustReach({ read: 50, refused: 50 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(flipped, fc.uint8Array({ maxLength: 100 })), (bytes) => {
         const payload = decodeOrNull(bytes);
         reach(payload === null ? 'refused' : 'read');

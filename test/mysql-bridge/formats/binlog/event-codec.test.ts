@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BinlogError } from '../../../../mysql-bridge/formats/binlog/binlog-error.ts';
 import { isChecksumRight } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
@@ -164,10 +164,10 @@ describe('malformed events', () => {
     }
   });
 
-  test('a random body with a valid checksum is decoded or refused cleanly', () => {
+  test('a random body with a valid checksum is decoded or refused cleanly', async () => {
     const types = fc.constantFrom(...Object.values(EventType));
     const reach = mustReach({ read: 100, refused: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(types, fc.uint8Array({ maxLength: 120 }), (type, bytes) => {
         const header = { timestamp: 0, type, serverId: 1, eventSize: 0, logPos: 0, flags: 0 };
         const event = encodeEvent({ header, body: { kind: 'raw', bytes } });
@@ -183,10 +183,10 @@ describe('malformed events', () => {
     );
   });
 
-  test('a body with one changed byte and a valid checksum is decoded or refused cleanly', () => {
+  test('a body with one changed byte and a valid checksum is decoded or refused cleanly', async () => {
     const samples = fc.constantFrom(...dumpedEvents);
     const reach = mustReach({ read: 100, refused: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(samples, fc.nat(), fc.nat(255), (event, at, byte) => {
         const { header } = decodeEvent(event);
         const bytes = event.slice(19, -4);

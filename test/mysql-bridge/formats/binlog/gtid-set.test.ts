@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BinlogError } from '../../../../mysql-bridge/formats/binlog/binlog-error.ts';
 import {
@@ -40,8 +40,8 @@ function members(set: GtidSet): Set<string> {
 }
 
 describe('against a plain set', () => {
-  test('adding one by one, union, subtraction and intersection agree', () => {
-    fc.assert(
+  test('adding one by one, union, subtraction and intersection agree', async () => {
+    await fc.assert(
       fc.property(gtids, gtids, (ours, theirs) => {
         const left = GtidSet.of(...ours);
         const right = GtidSet.of(...theirs);
@@ -56,8 +56,8 @@ describe('against a plain set', () => {
     );
   });
 
-  test('membership, subset and equality agree', () => {
-    fc.assert(
+  test('membership, subset and equality agree', async () => {
+    await fc.assert(
       fc.property(gtids, gtids, gtid, (ours, theirs, one) => {
         const left = GtidSet.of(...ours);
         const right = GtidSet.of(...theirs);
@@ -72,8 +72,8 @@ describe('against a plain set', () => {
     );
   });
 
-  test('text and bytes round-trip, and do not depend on the order of adding', () => {
-    fc.assert(
+  test('text and bytes round-trip, and do not depend on the order of adding', async () => {
+    await fc.assert(
       fc.property(gtids, (list) => {
         const set = GtidSet.of(...list);
         const reversed = GtidSet.of(...list.toReversed());
@@ -182,12 +182,12 @@ describe('bytes as MySQL 9.7 writes them', () => {
     }
   });
 
-  test('any bytes give a set or a refusal, and what decodes encodes to an equal set', () => {
+  test('any bytes give a set or a refusal, and what decodes encodes to an equal set', async () => {
     const flipped = fc
       .tuple(fc.nat(tagged.length - 1), fc.nat(255))
       .map(([index, byte]) => tagged.with(index, byte));
     const reach = mustReach({ read: 30, refused: 50 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(flipped, fc.uint8Array({ maxLength: 200 })), (bytes) => {
         const set = decodeOrNull(bytes);
         reach(set === null ? 'refused' : 'read');

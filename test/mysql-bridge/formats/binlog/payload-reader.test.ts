@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BinlogError } from '../../../../mysql-bridge/formats/binlog/binlog-error.ts';
 import type { EntryPayload } from '../../../../mysql-bridge/formats/binlog/entry-payload.ts';
@@ -10,8 +10,8 @@ import { semisyncDump } from './fixtures.ts';
 import { toHex } from './hex.ts';
 import { dumpHead, FileBuilder, headEnd, packetOf, piecesOf } from './stream-builder.ts';
 
-test("the reader returns the assembler's events one by one, for any fragment size", () => {
-  fc.assert(
+test("the reader returns the assembler's events one by one, for any fragment size", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.array(fc.nat(200), { maxLength: 4 }), { minLength: 1, maxLength: 4 }),
       fc.integer({ min: 1, max: 150 }),
@@ -85,10 +85,10 @@ describe('payloads that do not follow each other are refused', () => {
     expect(feed).toThrow(BinlogError);
   });
 
-  test('bytes that are not events', () => {
+  test('bytes that are not events', async () => {
     const valid = fc.constantFrom(...assembleCapture().map(({ events }) => events));
     const reach = mustReach({ read: 30, refused: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyBytes(valid, 100), (events) => {
         const gtid = { serverUuid: 'x', tag: '', number: 1n };
         const transactionBytes = BigInt(events.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isServerUuid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import {
@@ -7,8 +7,8 @@ import {
 } from '../../../../mysql-bridge/formats/binlog/server-uuid.ts';
 import { toHex } from './hex.ts';
 
-test('every UUID round-trips, and its bytes equal its hex digits', () => {
-  fc.assert(
+test('every UUID round-trips, and its bytes equal its hex digits', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
       const text = decodeServerUuid(bytes);
 

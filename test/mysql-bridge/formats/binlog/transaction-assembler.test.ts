@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type {
   AssemblerEffect,
@@ -91,9 +91,9 @@ describe('a dump captured from MySQL 9.7.4', () => {
     });
   });
 
-  test('it does not matter where packets are cut, nor how long fragments are', () => {
+  test('it does not matter where packets are cut, nor how long fragments are', async () => {
     const reach = mustReach({ payload: 25 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 50 }),
         fc.constantFrom(1, 7, 64, 200, 1024 * 1024),
@@ -338,10 +338,10 @@ describe('a stream that no healthy server sends is a fault, and the last effect'
     ]);
   });
 
-  test('any changed, missing or doubled byte of an event is detected', () => {
+  test('any changed, missing or doubled byte of an event is detected', async () => {
     const intact = run(semisyncDump);
     const reach = mustReach({ found: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(semisyncDump.length - 1),
         fc.nat(),

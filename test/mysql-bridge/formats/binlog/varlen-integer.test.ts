@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, BytesError, ByteWriter } from '../../../../base/bytes.ts';
 import {
@@ -33,11 +33,11 @@ describe('the examples of MySQL’s documentation', () => {
   });
 });
 
-test('every 64-bit value round-trips', () => {
+test('every 64-bit value round-trips', async () => {
   const sized = fc
     .tuple(fc.nat(64), fc.bigInt(0n, (1n << 64n) - 1n))
     .map(([bits, value]) => value & ((1n << BigInt(bits)) - 1n));
-  fc.assert(
+  await fc.assert(
     fc.property(sized, (value) => {
       expect(readVarlen(reader(written(value, writeVarlen)))).toBe(value);
       const signed = BigInt.asIntN(64, value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   readAuthMoreData,
@@ -30,9 +30,9 @@ test('the captured messages of the plug-in are read and written', () => {
   expect(writeAuthMoreData(key)).toEqual(capturedPayload('public-key'));
 });
 
-test('every auth switch and every plugin message round-trips', () => {
+test('every auth switch and every plugin message round-trips', async () => {
   const plugins = fc.string({ maxLength: 40 }).filter((plugin) => !plugin.includes('\0'));
-  fc.assert(
+  await fc.assert(
     fc.property(plugins, fc.uint8Array({ maxLength: 60 }), (plugin, initialBytes) => {
       const written = writeAuthSwitchRequest({ plugin, initialBytes });
       const read = readAuthSwitchRequest(written);

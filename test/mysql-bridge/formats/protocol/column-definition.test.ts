@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type ColumnDefinition,
@@ -37,8 +37,8 @@ test('a captured column is read field by field, and written again as it was', ()
   expect(writeColumnDefinition(column)).toEqual(payload);
 });
 
-test('every column definition round-trips', () => {
-  fc.assert(
+test('every column definition round-trips', async () => {
+  await fc.assert(
     fc.property(columns, (column) => {
       expect(readColumnDefinition(writeColumnDefinition(column))).toEqual(column);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import {
@@ -102,8 +102,8 @@ const commands: fc.Arbitrary<Command> = fc.oneof(
   }),
 );
 
-test('every command round-trips, with and without query attributes', () => {
-  fc.assert(
+test('every command round-trips, with and without query attributes', async () => {
+  await fc.assert(
     fc.property(commands, fc.constantFrom(0, withAttributes), (command, capabilities) => {
       const read = readCommand(writeCommand(command, capabilities), capabilities);
       expect(plain(read)).toEqual(plain(command));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Capability, ServerStatus } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import {
@@ -30,11 +30,11 @@ test('the captured ends of result sets are known by the capabilities of their co
   ]);
 });
 
-test('every EOF packet round-trips in five bytes', () => {
+test('every EOF packet round-trips in five bytes', async () => {
   expect([...writeEof({ warnings: 0x0102, status: ServerStatus.autocommit })]).toEqual([
     ...[0xfe, 2, 1, 2, 0],
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(u16, u16, (warnings, status) => {
       const payload = writeEof({ warnings, status });
       expect(isEof(payload)).toBe(true);
@@ -43,8 +43,8 @@ test('every EOF packet round-trips in five bytes', () => {
   );
 });
 
-test('under deprecateEof an OK with the header of EOF is the end, however long its message is', () => {
-  fc.assert(
+test('under deprecateEof an OK with the header of EOF is the end, however long its message is', async () => {
+  await fc.assert(
     fc.property(u16, u16, fc.nat(2000), (warnings, status, length) => {
       const ok = { ...plainOk, warnings, status, message: 'x'.repeat(length) };
       const payload = writeOk(ok, modern, { endsResultSet: true });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isErr, readErr, writeErr } from '../../../../mysql-bridge/formats/protocol/err-packet.ts';
 import { text, u16 } from './arbitraries.ts';
@@ -24,9 +24,9 @@ test('an ERR in place of a greeting has no SQLSTATE', () => {
   expect(readErr(payload)).toEqual({ number: 1040, sqlState: 'HY000', message: 'Too many' });
 });
 
-test('every ERR packet round-trips', () => {
+test('every ERR packet round-trips', async () => {
   const states = fc.stringMatching(/^[0-9A-Z]{5}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(u16, states, text, (number, sqlState, message) => {
       expect(readErr(writeErr({ number, sqlState, message }))).toEqual({
         number,

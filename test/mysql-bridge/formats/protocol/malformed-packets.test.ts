@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   readAuthMoreData,
@@ -74,7 +74,7 @@ const damaged = (originals: readonly Uint8Array[]): fc.Arbitrary<Uint8Array> =>
       return bytes;
     });
 
-test.each(decoders)('%s: damaged input is read or refused as malformed', (_, decode) => {
+test.each(decoders)('%s: damaged input is read or refused as malformed', async (_, decode) => {
   const outcomeOf = (payload: Uint8Array): 'read' | 'refused' => {
     try {
       decode(payload);
@@ -87,7 +87,7 @@ test.each(decoders)('%s: damaged input is read or refused as malformed', (_, dec
   const own = samples.filter((sample) => outcomeOf(sample) === 'read');
   const input = fc.oneof(damaged(samples), damaged(own), anyBytes(fc.constantFrom(...own), 100));
   const reach = mustReach({ read: 20, refused: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(input, (payload) => reach(outcomeOf(payload))),
     { numRuns: 600 },
   );

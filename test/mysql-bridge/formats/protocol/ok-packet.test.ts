@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Capability, ServerStatus } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import {
@@ -52,8 +52,8 @@ test('the session state changes of a captured OK are found', () => {
 test.each([
   ['an answer', false, 0x00],
   ['the end of rows', true, 0xfe],
-])('every OK packet round-trips as %s', (_, endsResultSet, header) => {
-  fc.assert(
+])('every OK packet round-trips as %s', async (_, endsResultSet, header) => {
+  await fc.assert(
     fc.property(okPackets, fc.constantFrom(0, tracking), (ok, capabilities) => {
       const payload = writeOk(ok, capabilities, { endsResultSet });
       expect(payload[0]).toBe(header);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import {
@@ -55,10 +55,10 @@ test('captured packets are framed the same whole, one byte at a time, and concat
   expect(single).toEqual(expected);
 });
 
-test('packets cut at random come out as they were written', () => {
+test('packets cut at random come out as they were written', async () => {
   const payloads = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
   const cuts = fc.array(anyShare, { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(payloads, fc.nat(255), cuts, (written, firstSequence, positions) => {
       const writer = new PacketWriter(firstSequence);
       const wire = concatBytes(written.flatMap((payload) => writer.packet(payload)));
@@ -161,10 +161,10 @@ test('a collector refuses a packet above its maximum, and counts each packet sep
   );
 });
 
-test('any bytes at all give pieces or an error, and pieces never hold more than was pushed (HAZARDS S1)', () => {
+test('any bytes at all give pieces or an error, and pieces never hold more than was pushed (HAZARDS S1)', async () => {
   const packet = fc.uint8Array({ maxLength: 60 }).map((payload) => encodePacket(payload, 0));
   const reach = mustReach({ pieces: 20, refused: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyBytes(packet, 64), { maxLength: 20 }), (chunks) => {
       const framer = new PacketFramer({ packetBytesMax: 10_000 });
       let pushed = 0;

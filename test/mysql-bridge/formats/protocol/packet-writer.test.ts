@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import {
@@ -8,8 +8,8 @@ import {
 
 const split = 0xff_ffff;
 
-test('a payload given in parts is written as if given at once', () => {
-  fc.assert(
+test('a payload given in parts is written as if given at once', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 })), fc.nat(255), (parts, sequence) => {
       const payload = concatBytes(parts);
       const writer = new PacketWriter(sequence);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, BytesError, ByteWriter } from '../../../../base/bytes.ts';
 import { ColumnType } from '../../../../mysql-bridge/formats/protocol/constants.ts';
@@ -68,8 +68,8 @@ function written(list: readonly Attribute[]): ByteWriter {
   return writer;
 }
 
-test('attributes of every type and number are skipped, up to the text of the query', () => {
-  fc.assert(
+test('attributes of every type and number are skipped, up to the text of the query', async () => {
+  await fc.assert(
     fc.property(attributes, fc.uint8Array({ maxLength: 30 }), (list, rest) => {
       const reader = new ByteReader(written(list).bytes(rest).finish());
       skipQueryAttributes(reader);

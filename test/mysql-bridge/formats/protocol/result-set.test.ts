@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { textColumn } from '../../../../mysql-bridge/formats/protocol/column-definition.ts';
 import { Capability, ServerStatus } from '../../../../mysql-bridge/formats/protocol/constants.ts';
@@ -74,8 +74,8 @@ const tables = fc.integer({ min: 1, max: 6 }).chain((width) =>
 test.each([
   ['an OK', modern],
   ['an EOF', classic],
-])('every result set round-trips when %s ends it', (_, capabilities) => {
-  fc.assert(
+])('every result set round-trips when %s ends it', async (_, capabilities) => {
+  await fc.assert(
     fc.property(tables, ({ names, rows }) => {
       const columns = names.map(textColumn);
       const answers = read(writeTextResultSet({ columns, rows }, capabilities), capabilities);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../../base/bytes.ts';
 import {
@@ -66,7 +66,7 @@ test('under NO_BACKSLASH_ESCAPES a backslash is an ordinary character', () => {
   expect(tokens).toEqual(['C:\\', ';', 'x']);
 });
 
-test('tokens are the same wherever the bytes are cut', () => {
+test('tokens are the same wherever the bytes are cut', async () => {
   const pieces = [
     '/*',
     '*/',
@@ -88,7 +88,7 @@ test('tokens are the same wherever the bytes are cut', () => {
     '/',
   ];
   const texts = fc.array(fc.constantFrom(...pieces), { maxLength: 30 }).map((all) => all.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, fc.array(fc.nat(4)), (text, sizes) => {
       const bytes = utf8(text);
       const tokens: SqlToken[] = [];

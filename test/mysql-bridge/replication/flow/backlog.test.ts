@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeEntryPayload,
@@ -45,7 +45,7 @@ test('every ALTER that a server lacks counts once, also one before the checkpoin
   });
   const reach = mustReach({ 'before the checkpoint': 15, 'after it': 15 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), fc.nat(), async (plan, checkpointAt, appliedAt) => {
+    fc.property(steps, fc.nat(), fc.nat(), async (plan, checkpointAt, appliedAt) => {
       const { entries, transactions } = buildLog(plan, oneAfterAnother);
       const ends = [0, ...transactions.map(({ finalIndex }) => finalIndex)];
       const settledIndex = ends[checkpointAt % ends.length] ?? 0;

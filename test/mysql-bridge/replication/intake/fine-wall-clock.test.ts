@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FineWallClock } from '../../../../mysql-bridge/replication/intake/fine-wall-clock.ts';
 import { anyShare } from '../../../support/any-share.ts';
@@ -27,8 +27,8 @@ function errorAfter(steps: readonly number[], clock: CutClock, fine: FineWallClo
 
 const step = fc.double({ min: 0.01, max: 50, noNaN: true });
 
-test('the clock is never off by more than half a millisecond, and improves with each reading', () => {
-  fc.assert(
+test('the clock is never off by more than half a millisecond, and improves with each reading', async () => {
+  await fc.assert(
     fc.property(
       fc.tuple(fc.nat(1e6), anyShare).map(([whole, share]) => whole + share),
       fc.array(step, { minLength: 1, maxLength: 20 }),

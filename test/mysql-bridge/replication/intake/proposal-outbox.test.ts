@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   ProposalOutbox,
@@ -140,8 +140,8 @@ test('a flush within a proposal proposes nothing twice', () => {
   expect(log.batches).toEqual([1024, 476]);
 });
 
-test('whatever Raft refuses in between, each payload goes in once and in order', () => {
-  fc.assert(
+test('whatever Raft refuses in between, each payload goes in once and in order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom('add', 'flush', 'refuse', 'accept')), (moves) => {
       const log = new Log();
       const outbox = new ProposalOutbox(term(3), log.propose);

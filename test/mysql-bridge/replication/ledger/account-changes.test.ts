@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, latin1 } from '../../../../base/bytes.ts';
 import { buildEvent } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
@@ -68,8 +68,8 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 );
 
-test('what was read while the accounts were settled holds until the next announcement', () => {
-  fc.assert(
+test('what was read while the accounts were settled holds until the next announcement', async () => {
+  await fc.assert(
     fc.property(steps, fc.boolean(), (plan, isPrimary) => {
       const { node, changes, write, read } = setUp();
       const accounts = () => node.log.slice(0, node.applied).filter((one) => one !== 'rows').length;

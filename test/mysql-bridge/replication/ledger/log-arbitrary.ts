@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { utf8 } from '../../../../base/bytes.ts';
 import { encodeEntryPayload } from '../../../../mysql-bridge/formats/binlog/entry-payload.ts';
 import type { Gtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';

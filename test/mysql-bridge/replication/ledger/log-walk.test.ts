@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../base/logger.ts';
 import {
@@ -27,7 +27,7 @@ const markEntries = 3;
 test('transactions that are looked up in log order are found byte by byte, in any log (G9)', async () => {
   const reach = mustReach({ found: 200 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.infiniteStream(fc.boolean()), async (plan, wanted) => {
+    fc.property(steps, fc.iterator(fc.boolean(), { minLength: Infinity }), async (plan, wanted) => {
       const log = buildLog(plan);
       const { raft, ledger } = await opened(log);
       const walk = new LogWalk({ log: raft, ledger });

@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../base/logger.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
@@ -73,7 +73,7 @@ test('what is committed and how far it is applied agree with a naive reading of 
   // executed set at any place.
   const reach = mustReach({ behind: 30, current: 10, long: 30 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), fc.nat(), async (plan, commitAt, executedAt) => {
+    fc.property(steps, fc.nat(), fc.nat(), async (plan, commitAt, executedAt) => {
       const log = buildLog(plan);
       const commitIndex = commitAt % (log.entries.length + 1);
       const committed = log.transactions.filter(({ finalIndex }) => finalIndex <= commitIndex);
@@ -119,30 +119,34 @@ function beforeUnfinished(log: BuiltLog, commitIndex: number): number {
 test('holes in the executed set are found wherever they are', async () => {
   const reach = mustReach({ hole: 30, whole: 1 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.infiniteStream(fc.boolean()), async (plan, choices) => {
-      const log = buildLog(plan);
-      const executed = log.transactions.filter(() => choices.next().value === true);
-      const raft = new ArrayRaft(log.entries);
-      const ledger = await openLedger(raft);
-      raft.commit();
-      await ledger.caughtUpTo(logIndex(log.entries.length));
+    fc.property(
+      steps,
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
+      async (plan, choices) => {
+        const log = buildLog(plan);
+        const executed = log.transactions.filter(() => choices.next().value === true);
+        const raft = new ArrayRaft(log.entries);
+        const ledger = await openLedger(raft);
+        raft.commit();
+        await ledger.caughtUpTo(logIndex(log.entries.length));
 
-      const set = GtidSet.of(...executed.map(({ gtid }) => gtid));
-      const first = await ledger.firstIndexToSend(set);
+        const set = GtidSet.of(...executed.map(({ gtid }) => gtid));
+        const first = await ledger.firstIndexToSend(set);
 
-      const missing = log.transactions.find(({ gtid }) => !set.has(gtid));
-      reach(missing === undefined ? 'whole' : 'hole');
-      if (missing !== undefined) expect(first).toBe(missing.firstIndex);
-      else expect(first).toBeGreaterThan(log.transactions.at(-1)?.finalIndex ?? 0);
-      await ledger.close();
-    }),
+        const missing = log.transactions.find(({ gtid }) => !set.has(gtid));
+        reach(missing === undefined ? 'whole' : 'hole');
+        if (missing !== undefined) expect(first).toBe(missing.firstIndex);
+        else expect(first).toBeGreaterThan(log.transactions.at(-1)?.finalIndex ?? 0);
+        await ledger.close();
+      },
+    ),
     { numRuns: 100 },
   );
 });
 
 test('the first missing transaction is reported, as a gap if a later one is executed (G6)', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, fc.array(fc.boolean(), { minLength: 1 }), async (plan, choices) => {
+    fc.property(steps, fc.array(fc.boolean(), { minLength: 1 }), async (plan, choices) => {
       const log = buildLog(plan);
       const raft = new ArrayRaft(log.entries);
       const ledger = await openLedger(raft);
@@ -170,7 +174,7 @@ test('the first missing transaction is reported, as a gap if a later one is exec
 
 test('a ledger opened from any checkpoint is the ledger that read everything', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), async (plan, commitAt) => {
+    fc.property(steps, fc.nat(), async (plan, commitAt) => {
       const log = buildLog(plan);
       const commitIndex = commitAt % (log.entries.length + 1);
       await withDirectory(async (checkpointPath) => {
@@ -463,7 +467,7 @@ test('a ledger that is closed in a pause reads nothing more', async () => {
 test('a ledger knows the purged GTIDs wherever the log is compacted, also after a restart', async () => {
   const reach = mustReach({ kept: 10, purged: 10 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), async (plan, draw) => {
+    fc.property(steps, fc.nat(), async (plan, draw) => {
       const { entries, transactions } = buildLog(plan);
       const raft = new ArrayRaft(entries);
       raft.commit();

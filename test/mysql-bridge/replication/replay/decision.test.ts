@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeEntryPayload } from '../../../../mysql-bridge/formats/binlog/entry-payload.ts';
 import { decodeEvent } from '../../../../mysql-bridge/formats/binlog/event-codec.ts';
@@ -46,10 +46,10 @@ test.each([
   expect(() => parseDecision(text, sql)).toThrow(message);
 });
 
-test('any decision round-trips through its log entry, whose events state their true lengths', () => {
+test('any decision round-trips through its log entry, whose events state their true lengths', async () => {
   const text = fc.tuple(fc.string({ unit: 'grapheme' }), fc.nat(9000));
   const writer = { gtid: decisionGtid(1n), serverId: 7, serverVersion: 80_402, wallMs: 1e12 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 3 }), (texts) => {
       const decision = { gtid, statements: texts.map(([one, times]) => `*/${one.repeat(times)}`) };
 

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isChecksumRight } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
 import { PassingEvent } from '../../../../mysql-bridge/replication/replay/passing-event.ts';
 import '../../../support/property-seed.ts';
 
-test('a changed event gets a new checksum, wherever fragments cut it', () => {
+test('a changed event gets a new checksum, wherever fragments cut it', async () => {
   const event = Buffer.alloc(40, 30);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(event.length)), (cuts) => {
       const written: Uint8Array[] = [];
       const output = { beginEvent() {}, write: (bytes: Uint8Array) => void written.push(bytes) };

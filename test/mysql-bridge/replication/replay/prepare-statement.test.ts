@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter, fromLatin1, latin1, utf8 } from '../../../../base/bytes.ts';
 import { buildEvent, isChecksumRight } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
@@ -149,11 +149,11 @@ test.each([
   expect(prepared(logged, { sourceVersion, applierVersion }).text.trim()).toBe(text);
 });
 
-test('a damaged event or table map causes no exception', () => {
+test('a damaged event or table map causes no exception', async () => {
   const event = eventOf("CREATE TABLE t (\n  e enum('Ã¼','?')\n) START TRANSACTION", { flags: 4 });
   const damaged = (bytes: Uint8Array): fc.Arbitrary<Uint8Array> =>
     fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)).map(([at, value]) => bytes.with(at, value));
-  fc.assert(
+  await fc.assert(
     fc.property(damaged(event), damaged(enumMap('d', 't')), (given, tableMap) => {
       const result = prepareStatement(given, { ...sameVersion, tableMap });
       expect(result === given || isChecksumRight(result)).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BinlogPosition } from '../../../../mysql-bridge/formats/binlog/position.ts';
 import {
@@ -107,7 +107,7 @@ describe('memory is bounded', () => {
   });
 });
 
-test('any history gives the acks of a naive model', () => {
+test('any history gives the acks of a naive model', async () => {
   const inputs = fc.array(
     fc.oneof(
       {
@@ -126,7 +126,7 @@ test('any history gives the acks of a naive model', () => {
     ),
     { maxLength: 40 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, (history) => {
       const numbered = history.map((input, sequence) =>
         input.kind === 'received' ? { ...input, position: at('binlog.000001', sequence) } : input,

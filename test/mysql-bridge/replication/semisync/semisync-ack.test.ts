@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeSemisyncAck,
@@ -14,8 +14,8 @@ test('an ack is the magic, the offset, and the file name', () => {
   );
 });
 
-test('every position round-trips', () => {
-  fc.assert(
+test('every position round-trips', async () => {
+  await fc.assert(
     fc.property(
       fc.stringMatching(/^[a-z0-9.-]{1,60}$/),
       fc.bigInt(0n, (1n << 64n) - 1n),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import { isChecksumRight } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
@@ -32,13 +32,13 @@ function split({ events }: { events: Uint8Array }) {
   return { first, body: gtidEventOf(first).body, rest: [...events.subarray(eventSize)] };
 }
 
-test('a transaction waits for enough earlier ones to free an applier, and nothing else changes', () => {
+test('a transaction waits for enough earlier ones to free an applier, and nothing else changes', async () => {
   const clocks = fc
     .bigInt({ min: 1n, max: 500n })
     .chain((sequence) =>
       fc.tuple(fc.bigInt({ min: 0n, max: sequence - 1n }), fc.constant(sequence)),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(clocks, fc.integer({ min: 1, max: 40 }), ([lastCommitted, sequence], appliers) => {
       const logged = payloadWith(lastCommitted, sequence);
       const before = split(logged);

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import { decodeEvent, encodeEvent } from '../../../../mysql-bridge/formats/binlog/event-codec.ts';
@@ -33,10 +33,10 @@ const oneShot = { flags: BinlogDumpFlag.nonBlock };
 test('any log arrives in its order, each missing transaction once and whole (HAZARDS C7, G6, G9)', async () => {
   const reach = mustReach({ sent: 30 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       steps,
       fc.nat(),
-      fc.infiniteStream(fc.boolean()),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
       async (plan, at, choices) => {
         const log = buildLog(plan, eventPayload);
         const commitIndex = at % (log.entries.length + 1);
@@ -160,7 +160,7 @@ test('a client that asks for one file gets the whole log as that file', async ()
 
 test('a client without GTIDs resumes at any event position, and gets a partly received transaction again', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), async (plan, at) => {
+    fc.property(steps, fc.nat(), async (plan, at) => {
       const { entries } = buildLog(plan, eventPayload);
       const raft = new ArrayRaft(entries);
       raft.commit(entries.length);

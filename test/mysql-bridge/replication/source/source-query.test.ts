@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   answerQuery,
@@ -116,7 +116,7 @@ test.each([
   expect(rowOf(sql)).toMatchObject({ kind: 'err', err: { number } });
 });
 
-test('no statement text causes an exception or takes long (S1)', () => {
+test('no statement text causes an exception or takes long (S1)', async () => {
   const words = fc.constantFrom(
     'SELECT ',
     'SET ',
@@ -133,7 +133,7 @@ test('no statement text causes an exception or takes long (S1)', () => {
     '/*',
     '*/',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(words, fc.string()), { maxLength: 200 }), (parts) => {
       expect(['rows', 'variables-set', 'err']).toContain(
         answerQuery(parts.join(''), facts, new Map()).kind,

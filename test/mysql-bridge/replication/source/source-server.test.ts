@@ -65,7 +65,7 @@ function received(socket: Socket): {
   readonly closed: Promise<void>;
 } {
   const chunks: Buffer[] = [];
-  socket.on('data', (chunk) => chunks.push(chunk));
+  socket.on('data', (chunk: Buffer) => chunks.push(chunk));
   socket.on('error', () => undefined);
   return {
     bytes: () => Buffer.concat(chunks),

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../../base/bytes.ts';
 import {
@@ -238,11 +238,11 @@ test('variables are bounded', () => {
   expect(count).toBe(64);
 });
 
-test('no bytes at any stage make the session throw (S1)', () => {
+test('no bytes at any stage make the session throw (S1)', async () => {
   const valid = fc.constantFrom(response(), utf8('\x03SELECT 1'));
   const packets = fc.array(fc.oneof(anyBytes(valid, 80), valid), { maxLength: 4 });
   const reach = mustReach({ answered: 100, closed: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(packets, fc.boolean(), (payloads, isLoggedIn) => {
       const session = isLoggedIn ? loggedIn() : newSession();
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   ReadStock,
@@ -75,14 +75,14 @@ test('the stock is bounded in number, size and age', () => {
   expect(unseen(1, 'x', stockLimits.ageMsMax)).toBe(0);
 });
 
-test('no two replicas have reads at once, none gets one twice, and a deadly one reaches only one', () => {
+test('no two replicas have reads at once, none gets one twice, and a deadly one reaches only one', async () => {
   const step = fc.record({
     node: fc.constantFrom('n2', 'n3', 'n4'),
     count: fc.nat(4),
     added: fc.nat(3),
     isUrgent: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), fc.nat(30), (steps, deadly) => {
       const stock = new ReadStock();
       const given = new Map<string, number[]>();

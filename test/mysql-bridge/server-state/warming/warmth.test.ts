@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GainWatch } from '../../../../mysql-bridge/server-state/warming/core/gain.ts';
 import {
@@ -98,13 +98,13 @@ test('a replica without a measurement waits for samples in quarantine, and for n
   expect(meterOf({}).isEnough({ ...busy, available: 0, unseen: 0 }, 0)).toBe(true);
 });
 
-test('however expensive a round was, the rest after it keeps the budget', () => {
+test('however expensive a round was, the rest after it keeps the budget', async () => {
   const cost = fc.record({
     reads: fc.integer({ min: 1, max: 5000 }),
     processorMs: fc.nat(2000),
     elapsedMs: fc.nat(2000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(paces.keeping, paces.filling), cost, (pace, round) => {
       const periodMs = round.elapsedMs + restAfter(pace, round);
       expect(round.processorMs / periodMs).toBeLessThanOrEqual(pace.processorShare);

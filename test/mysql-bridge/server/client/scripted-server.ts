@@ -48,7 +48,7 @@ export class Peer {
     const framer = new PacketFramer();
     const collector = new PacketCollector({ payloadBytesMax: 1024 * 1024 });
     socket.on('error', () => undefined);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       for (const piece of framer.push(chunk)) {
         const packet = collector.add(piece);
         if (packet !== null) this.#packets.push(packet);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codeOf } from '../../../../base/errors.ts';
 import { trackedVariables } from '../../../../mysql-bridge/formats/protocol/tracked-variables.ts';
@@ -212,13 +212,13 @@ test.each([
   );
 });
 
-test('no value can add a line or end its quotes', () => {
+test('no value can add a line or end its quotes', async () => {
   const unit = fc.oneof(
     fc.string({ unit: 'binary', minLength: 1, maxLength: 1 }),
     fc.constantFrom(...'"\'\\#;= an\n\r\0'),
   );
   const reach = mustReach({ written: 50, refused: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (value) => {
       let text: string;
       try {

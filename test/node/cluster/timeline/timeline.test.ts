@@ -1,6 +1,6 @@
 import { appendFileSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../base/logger.ts';
 import { eventLine } from '../../../../cli/history/history-text.ts';
@@ -27,7 +27,7 @@ function texts({ events }: Pick<EventTimeline, 'events'>): string[] {
   return events.map(({ text }) => text);
 }
 
-test('changes that every node reports appear once each, in whatever order the reports arrive', () => {
+test('changes that every node reports appear once each, in whatever order the reports arrive', async () => {
   const states = ['on', 'off', 'on', 'off'];
   const reports = ['n1', 'n2', 'n3'].map((node, delayMs) => {
     const own = timelineOf(node);
@@ -36,7 +36,7 @@ test('changes that every node reports appear once each, in whatever order the re
     return own.events;
   });
   const turns = reports.flatMap((events, node) => events.map(() => node));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(turns, { minLength: turns.length }), (order) => {
       const queues = reports.map((events) => [...events]);
       const merged = timelineOf('n4');

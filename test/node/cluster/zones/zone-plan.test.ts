@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ClusterView } from '../../../../node/cluster/status/cluster-view.ts';
 import { planZoneTransfer, type ZonePlan } from '../../../../node/cluster/zones/zone-plan.ts';
@@ -92,9 +92,9 @@ test.each<[string, string, Changes]>([
   expect(planFor(layout, changes)).toMatchObject({ warnings: [warning] });
 });
 
-test('after an interruption at any step, the new plan is the rest of the old one', () => {
+test('after an interruption at any step, the new plan is the rest of the old one', async () => {
   const word = fc.constantFrom('e', 'e-', 'e!', 'w', 'w-', 'w-', 'w!', 'x', 'x-', 'x!');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 8 }), (others) => {
       const words = ['e', 'w-', ...others];
       const plan = planFor(words.join(' '));

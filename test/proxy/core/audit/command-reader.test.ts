@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../../base/bytes.ts';
 import { usualDialect } from '../../../../mysql-bridge/formats/sql/sql-lexer.ts';
@@ -108,7 +108,7 @@ test('a name that sounds like a password does not cut a statement that has no pl
   expect(read(sql)[0]?.texts?.unparsed).toBe(sql);
 });
 
-test('no form of a statement has the content of a string, wherever the bytes are cut', () => {
+test('no form of a statement has the content of a string, wherever the bytes are cut', async () => {
   const forms = fc.constantFrom(
     'CREATE USER a IDENTIFIED BY @@',
     'ALTER USER a IDENTIFIED WITH p BY @@ REPLACE @@ RETAIN CURRENT PASSWORD',
@@ -121,7 +121,7 @@ test('no form of a statement has the content of a string, wherever the bytes are
   const content = fc.array(
     fc.constantFrom('hunter2', "''", "\\'", '\\\\', ';', '"', '/*', ' ', '@'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(forms, content, fc.nat(), (form, parts, cut) => {
       const bytes = latin1(form.replaceAll('@@', `'${parts.join('')}'`));
       const reader = new CommandReader(usualDialect, { keepsAll: true });

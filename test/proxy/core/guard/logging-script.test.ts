@@ -45,7 +45,7 @@ function ownStatements(
   const { statement, spans } = guard.soleStatement;
   const script = loggingScriptOf(statement, writtenTextOf(sql, spans))?.();
   const sent: string[] = [];
-  for (let step = script?.next(); step?.done === false; ) {
+  for (let step = script?.next(); step?.done === false;) {
     const text = step.value;
     if (text !== null) sent.push(text);
     const rows = Object.entries(answers).flatMap(([start, row]) =>

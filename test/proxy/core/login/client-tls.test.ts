@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes } from '../../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../../mysql-bridge/formats/protocol/constants.ts';
@@ -25,7 +25,7 @@ test('a preamble precedes the handshake response only if the client has a certif
   expect(readCertificatePreamble(preamble.subarray(wireHeaderBytes, 20))).toBeNull();
 });
 
-test('a client cannot forge a certificate preamble with any handshake response', () => {
+test('a client cannot forge a certificate preamble with any handshake response', async () => {
   const flags = fc.oneof(fc.constant(0xffff_ffff), fc.nat(0xffff_ffff));
   // The fields after the capabilities. Their zeros read as the two empty names of a preamble.
   const fields = writeHandshakeResponse({
@@ -40,7 +40,7 @@ test('a client cannot forge a certificate preamble with any handshake response',
   }).subarray(4);
   const rests = anyBytes(fc.constant(fields), 200);
   const reach = mustReach({ forged: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(flags, rests, fc.boolean(), (first, rest, tells) => {
       const payload = new ByteWriter().u32(first).bytes(rest).finish();
       const read = readAnswer(payload, tells);

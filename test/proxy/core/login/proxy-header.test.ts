@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, utf8 } from '../../../../base/bytes.ts';
 import {
@@ -49,13 +49,13 @@ test('the header of a health check names no client', () => {
   expect(readProxyHeader(local)).toEqual({ kind: 'sender', bytes: 16 });
 });
 
-test("the client's address in a header that one node writes is read by another", () => {
+test("the client's address in a header that one node writes is read by another", async () => {
   const address = fc.oneof(
     fc.ipV4(),
     fc.ipV6().map((text) => new URL(`http://[${text}]`).hostname.slice(1, -1)),
   );
   const reach = mustReach({ ipv4: 20, ipv6: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(address, fc.nat(65_535), (text, port) => {
       const written = writeProxyHeader({ address: text, port });
       const read = readProxyHeader(concatBytes([written, utf8('more')]));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes, fromUtf8, utf8 } from '../../../../base/bytes.ts';
 import { Capability } from '../../../../mysql-bridge/formats/protocol/constants.ts';
@@ -178,10 +178,10 @@ test('a login is refused if it would expose the password, or is malformed', () =
   }
 });
 
-test("a login gives the same result however the client's bytes are split", () => {
+test("a login gives the same result however the client's bytes are split", async () => {
   const packets = concatBytes([answer().subarray(0, 3), Uint8Array.of(2), answer().subarray(4)]);
   const whole = new Dialogue().clientBytes(packets).lines;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(packets.length), (at) => {
       const cut = new Dialogue();
       cut.clientBytes(packets.subarray(0, at)).clientBytes(packets.subarray(at));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import { LinkReader, LinkWriter } from '../../../../proxy/core/wire/link-frames.ts';
@@ -22,9 +22,9 @@ function read(wire: Uint8Array, sizes: readonly number[]): (readonly [number, nu
   return seen;
 }
 
-test('every byte arrives after its log mark, however the stream is split', () => {
+test('every byte arrives after its log mark, however the stream is split', async () => {
   const writes = fc.array(fc.tuple(fc.uint8Array({ minLength: 1 }), fc.nat(3)));
-  fc.assert(
+  await fc.assert(
     fc.property(writes, pieceSizes, (written, sizes) => {
       const writer = new LinkWriter();
       const frames = written.map(([bytes, index]) => writer.bytes(bytes, { term: 2 ** 40, index }));
@@ -35,8 +35,8 @@ test('every byte arrives after its log mark, however the stream is split', () =>
   );
 });
 
-test('the unframed bytes of an earlier release pass unchanged', () => {
-  fc.assert(
+test('the unframed bytes of an earlier release pass unchanged', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), pieceSizes, (rest, sizes) => {
       const wire = concatBytes([greeting(), rest]);
       expect(read(wire, sizes)).toEqual([...wire].map((byte) => [byte, -1]));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type LinkEvent,
@@ -30,8 +30,8 @@ function idlePair(): readonly [LinkHeartbeats, LinkHeartbeats] {
   return [dialer, acceptor];
 }
 
-test('bytes arrive unchanged between heartbeats, however the frames are cut', () => {
-  fc.assert(
+test('bytes arrive unchanged between heartbeats, however the frames are cut', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array()), fc.integer({ min: 1, max: 20 }), (writes, size) => {
       const [sender, receiver] = [new LinkHeartbeats(silenceMs), new LinkHeartbeats(silenceMs)];
       const frames = writes.flatMap((bytes) => [...sender.send(bytes), heartbeat()]);
@@ -187,13 +187,13 @@ const acts = {
   leave: (end: End) => end.leave(),
 };
 
-test('no byte and no credit of one session reaches the next, in any order of events', () => {
+test('no byte and no credit of one session reaches the next, in any order of events', async () => {
   const step = fc.record({
     isDialer: fc.boolean(),
     act: fc.constantFrom(...Object.values(acts), acts.readAll, null),
     size: fc.constantFrom(1, 2, 3, 5, 30, 70_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const [dialer, acceptor] = [new End(), new End()];
       const settle = (): void => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
@@ -42,8 +42,8 @@ function cut(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
 
 const payloads = fc.array(fc.uint8Array({ maxLength: 60 }), { minLength: 1, maxLength: 12 });
 
-test('packets are found wherever the stream is cut', () => {
-  fc.assert(
+test('packets are found wherever the stream is cut', async () => {
+  await fc.assert(
     fc.property(payloads, fc.array(fc.nat(40)), (bodies, sizes) => {
       const expected = bodies.map((body, index) => ({
         length: body.length,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../../../base/bytes.ts';
 import { Capability, ServerStatus } from '../../../../mysql-bridge/formats/protocol/constants.ts';
@@ -175,7 +175,7 @@ function okAfterSet(status: number, message: string, isTracked: boolean): Uint8A
   return (isTracked ? ok.lengthEncodedBytes(changes.finish()) : ok).finish();
 }
 
-test('changes of the session are reported, and reach only a client that asked for them', () => {
+test('changes of the session are reported, and reach only a client that asked for them', async () => {
   const response = (message: string, isTracked: boolean): Uint8Array =>
     new Response(modern)
       .raw(okAfterSet(more, message, isTracked))
@@ -183,7 +183,7 @@ test('changes of the session are reported, and reach only a client that asked fo
       .rows(['', 'a'])
       .end(more)
       .raw(okAfterSet(ServerStatus.autocommit, '', isTracked)).bytes;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.boolean(), fc.string(), fc.array(fc.nat(30)), (isAsked, message, sizes) => {
       const changes: unknown[] = [];
       const capabilities = modern | (isAsked ? Capability.sessionTrack : 0);

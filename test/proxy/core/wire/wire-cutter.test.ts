@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../base/bytes.ts';
 import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
@@ -12,8 +12,8 @@ function takeAll(cutter: WireCutter): Run[] {
 
 const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 10 });
 
-test('runs join to the same bytes, and begin and end with the packets', () => {
-  fc.assert(
+test('runs join to the same bytes, and begin and end with the packets', async () => {
+  await fc.assert(
     fc.property(bodies, fc.array(fc.nat(30)), (packets, sizes) => {
       const bytes = concatBytes(packets.map((body, index) => encodePacket(body, index)));
       const cutter = new WireCutter();

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   fastAuthProof,
@@ -53,8 +53,8 @@ test('the request for the public key is the captured one', () => {
   expect(publicKeyRequest).toEqual(capturedPayload('public-key-request'));
 });
 
-test('a server accepts the proof of its password, and no other proof, nonce, or length', () => {
-  fc.assert(
+test('a server accepts the proof of its password, and no other proof, nonce, or length', async () => {
+  await fc.assert(
     fc.property(passwords, passwords, nonces, nonces, (password, other, first, second) => {
       fc.pre(password !== other && hex(first) !== hex(second));
       const digest = passwordDigest(password, sha256);
@@ -81,9 +81,9 @@ test('an empty password has an empty proof, and that opens no account with a pas
   );
 });
 
-test('a masked password, longer than the nonce too, comes back under the same nonce', () => {
+test('a masked password, longer than the nonce too, comes back under the same nonce', async () => {
   expect(hex(maskPassword('secret', nonce))).toBe('72676076607207');
-  fc.assert(
+  await fc.assert(
     fc.property(passwords, nonces, (password, mask) => {
       expect(unmaskPassword(maskPassword(password, mask), mask)).toBe(password);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type ApplyCost,
@@ -27,8 +27,8 @@ function costsOf(all: readonly ApplyCost[], after = 0, totalsMax?: number): LogC
 const sumMs = (all: readonly ApplyCost[]): number =>
   all.reduce((sum, cost) => sum + durationMs(cost, 1), 0);
 
-test('the cost after any index is right to a few milliseconds, however the log was read', () => {
-  fc.assert(
+test('the cost after any index is right to a few milliseconds, however the log was read', async () => {
+  await fc.assert(
     fc.property(anyCosts, fc.nat(), (all, pick) => {
       const split = pick % (all.length + 1);
       const costs = costsOf(all.slice(split), split);
@@ -47,8 +47,8 @@ test('the cost after any index is right to a few milliseconds, however the log w
   );
 });
 
-test('memory is bounded for any log, and the total stays exact', () => {
-  fc.assert(
+test('memory is bounded for any log, and the total stays exact', async () => {
+  await fc.assert(
     fc.property(anyCosts, (all) => {
       const costs = costsOf(all, 0, 16);
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { writableTerm } from '../../../../../mysql-bridge/replication/role/core/role-machine.ts';
 import type { RoleEffect } from '../../../../../mysql-bridge/replication/role/core/role-types.ts';
@@ -71,9 +71,9 @@ const move: fc.Arbitrary<Move> = fc.oneof(
 const minima = { rebuild: 20, open: 20, writable: 20, fence: 20, start: 20, promotion: 20 };
 type Reach = (name: keyof typeof minima) => void;
 
-test('no sequence of inputs breaks an invariant of the role machine (G1, G5, G7, H4, H16)', () => {
+test('no sequence of inputs breaks an invariant of the role machine (G1, G5, G7, H4, H16)', async () => {
   const reach = mustReach(minima);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { maxLength: 120 }), (moves) => {
       const node = new RoleHarness();
       const rules = new Rules(reach);
