@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
+import { createConnection } from '../mysql-bridge/server/connection/driver.ts';
 
 const retryPauseMs = 50;
 /** Thousands of logins at once would time out. */

@@ -86,7 +86,13 @@ async function withRetries<Result>(
     const port = ports[node % ports.length] ?? 0;
     let session: Connection | undefined;
     try {
-      session = await createConnection({ host: '127.0.0.1', port, user: 'app', password });
+      session = await createConnection({
+        host: '127.0.0.1',
+        port,
+        user: 'app',
+        password,
+        allowPublicKeyRetrieval: true,
+      });
       session.on('error', () => undefined);
       return await work(session);
     } catch (thrown) {

@@ -1,9 +1,10 @@
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import type { Clock } from '../../base/clock.ts';
 import {
   type AppAccount,
   ensureAppAccount,
 } from '../../mysql-bridge/server/accounts/app-account.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { ownSessionSettings } from '../../mysql-bridge/server/connection/session-settings.ts';
 import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';

@@ -1,7 +1,8 @@
-import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
+import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { silentHosts } from '../../base/silent-hosts.ts';
 import { trustAnchors } from '../../base/trust-anchors.ts';
 import { tlsRequired } from '../../mysql-bridge/formats/protocol/tls-request.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { socketOf } from './driver-socket.ts';
 
 /**

@@ -1,9 +1,4 @@
-import {
-  type Connection,
-  type ConnectionOptions,
-  createConnection,
-  escape as quote,
-} from 'mysql2/promise';
+import { type Connection, type ConnectionOptions, escape as quote } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
@@ -15,6 +10,7 @@ import {
   protectionText,
   type SslServer,
 } from '../../mysql-bridge/server/client/ssl-mode.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { versionNumber } from '../../mysql-bridge/server/mysql-version.ts';
 import { socketOf } from '../client/driver-socket.ts';
 import { errorNumber } from '../scratch/sql-target.ts';

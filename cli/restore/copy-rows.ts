@@ -1,4 +1,3 @@
-import { createConnection } from 'mysql2';
 import { quoteName } from '../../base/quote-name.ts';
 import {
   readWrittenColumns,
@@ -11,6 +10,7 @@ import {
 } from '../../mysql-bridge/formats/rows/exact-values.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { createStreamingConnection } from '../../mysql-bridge/server/connection/driver.ts';
 
 // Copies rows between two servers without a conversion that could change a value.
 
@@ -45,7 +45,7 @@ export async function* insertsOf(
 
 /** Streams rows as the bytes that the server holds. */
 async function* rawRows(login: RowSource['login'], sql: string): AsyncGenerator<(Buffer | null)[]> {
-  const connection = createConnection({
+  const connection = createStreamingConnection({
     ...login,
     rowsAsArray: true,
     typeCast: (field) => field.buffer(),

@@ -1,4 +1,4 @@
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -13,6 +13,7 @@ import {
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { moveSchema } from '../../mysql-bridge/formats/protocol/move-phase.ts';
 import { driverTlsOptions } from '../../mysql-bridge/server/client/ssl-mode.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import {
   type DatabaseMove,

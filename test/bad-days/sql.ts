@@ -1,10 +1,6 @@
-import {
-  type Connection,
-  type ConnectionOptions,
-  createConnection,
-  type RowDataPacket,
-} from 'mysql2/promise';
+import type { Connection, ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { Host } from './systems/system.ts';
 
 export const testPassword = 'only-for-tests';

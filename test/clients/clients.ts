@@ -53,9 +53,9 @@ export function allClients({
     { name: 'mysql', command: [...commandLine, ...mysqlCommand] },
     { name: 'mariadb', debian: ['mariadb-client'], command: [...commandLine, 'mariadb'] },
     {
-      name: 'mysql2, as in package.json',
-      npm: { name: 'mysql2', isOurs: true },
-      command: [...javascript, ourDirectory, 'mysql2/promise', '{}'],
+      name: 'mysql2, before it needed an option',
+      npm: { name: 'mysql2-released', isOurs: true },
+      command: [...javascript, ourDirectory, 'mysql2-released/promise', '{}'],
     },
     {
       name: 'mysql2',

@@ -98,7 +98,14 @@ async function changeDuring(
   ]);
   const login = await site.toolLogin();
   const { port, user, password } = login;
-  const pool = createPool({ host, port, user, password, database: 'changed' });
+  const pool = createPool({
+    host,
+    port,
+    user,
+    password,
+    database: 'changed',
+    allowPublicKeyRetrieval: true,
+  });
   const ask = async (sql: string) => (await pool.query<RowDataPacket[]>(sql))[0];
   const runTool = (): Promise<string | null> => tool.change(login).then(() => null, String);
   const ending = new AbortController();

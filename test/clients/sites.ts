@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { BinraftCluster } from '../support/binraft-cluster.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';

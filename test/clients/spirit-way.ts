@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
 import { clientProgram } from '../../cli/up/client-script.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import type { ToolLogin } from './checks.ts';

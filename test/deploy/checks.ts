@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createConnection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { ClusterSummary } from '../../node/cluster/status/cluster-summary.ts';
 import { type ClusterStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
 import { hasCaughtUp, isServing } from '../../node/cluster/status/readiness.ts';

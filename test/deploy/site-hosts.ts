@@ -4,7 +4,8 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync } fro
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { DelayLines } from '../faults/site/delay-lines.ts';
 import { startGuard } from '../faults/site/guard.ts';
 import { forgetRun, saveRunState } from '../faults/site/leftovers.ts';

@@ -1,9 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ConnectionOptions, createConnection, createPool } from 'mysql2/promise';
+import { type ConnectionOptions, createPool } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { checkHistory } from '../../cli/check-history/check-history.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { scalarOf } from '../integration/proxy-support.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
@@ -120,7 +121,7 @@ test('only an administrator changes the limits of an account', async () => {
 
 test('pools of an account made by CREATE USER see no error in two switchovers', async () => {
   const pools = cluster.nodes.map(({ readWritePort }) =>
-    createPool(loginOf('shop', readWritePort)),
+    createPool({ ...loginOf('shop', readWritePort), allowPublicKeyRetrieval: true }),
   );
   const errors: string[] = [];
   let [writes, isDone] = [0, false];

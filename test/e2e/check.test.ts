@@ -1,10 +1,10 @@
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { askNode } from '../../cli/client/admin-client.ts';
 import { requestTransfer } from '../../cli/transfer/request-transfer.ts';
 import { compareMethod } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { type NodeStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
 import { connectAdministrator, connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';

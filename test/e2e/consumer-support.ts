@@ -2,12 +2,13 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { basicAuthorization } from '../../cli/client/administrator.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
 import { lastResortMs } from '../support/eventually.ts';
 

@@ -4,7 +4,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createConnection } from 'mysql2/promise';
 import { parse, stringify } from 'yaml';
 import { assert } from '../../base/assert.ts';
 import {
@@ -13,6 +12,7 @@ import {
   planLocalCluster,
   writeLocalCluster,
 } from '../../cli/setup/local-cluster.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../support/eventually.ts';
 import { chosenMysqld } from '../support/mysql-server.ts';
 import { makeOtherHost } from '../support/other-host.ts';

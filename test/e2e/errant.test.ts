@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { runSnapshot } from '../../cli/snapshot/request-snapshot.ts';
 import type { Terminal } from '../../cli/text/terminal.ts';
 import { clusterSettings } from '../../mysql-bridge/formats/protocol/cluster-settings.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';

@@ -5,13 +5,9 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import {
-  type Connection,
-  createConnection,
-  escape as quote,
-  type RowDataPacket,
-} from 'mysql2/promise';
+import { type Connection, escape as quote, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { awkwardSchema } from '../support/awkward-schema.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

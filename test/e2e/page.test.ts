@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { requestHistory } from '../../cli/history/request-history.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { TimelineEvent } from '../../node/cluster/timeline/timeline-event.ts';
 import { runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';

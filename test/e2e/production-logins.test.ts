@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, isIPv6 } from 'node:net';
 import { join } from 'node:path';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { newKeys, pemOf, serverCertificate, withoutEnd } from '../../base/x509.ts';
@@ -13,6 +13,7 @@ import {
   addressAnnouncement,
   announcerAddress,
 } from '../../mysql-bridge/formats/protocol/address-announcement.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { newAddressKey } from '../../mysql-bridge/server/process/client-address.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { expect } from 'vitest';
 import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../support/eventually.ts';
 import type { LoneNodes } from '../support/lone-nodes.ts';
 import { connectRoot } from '../support/root-connection.ts';

@@ -1,12 +1,13 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import type { ProofSubject } from '../../cli/backup/backup-maintenance.ts';
 import { findLogNodes } from '../../cli/backup/cluster-log.ts';
 import { proveBackup } from '../../cli/backup/prove.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { BackupWriter } from '../../node/backup/backup-writer.ts';
 import { openBackup } from '../../node/backup/open-backup.ts';
 import { directoryStore } from '../../node/backup/store/directory-store.ts';

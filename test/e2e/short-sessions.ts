@@ -1,9 +1,9 @@
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readTcpTable, socketsIn } from '../../base/tcp-table.ts';
 import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';

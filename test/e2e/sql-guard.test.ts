@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { rowBytesMax } from '../../mysql-bridge/server/config/row-limit.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { socketPathFor } from '../../mysql-bridge/server/process/socket-path.ts';
 import { readSecret } from '../../node/config/secret-files.ts';
 import { connectApp } from '../support/app-connection.ts';

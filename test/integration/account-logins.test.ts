@@ -1,9 +1,10 @@
 import { connect } from 'node:net';
 import { userInfo } from 'node:os';
-import { type ConnectionOptions, createConnection } from 'mysql2/promise';
+import type { ConnectionOptions } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { AccountLookups } from '../../proxy/account-lookups.ts';
 import { eventually } from '../support/eventually.ts';
 import type { TestMySql } from '../support/mysql-server.ts';

@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { createConnection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { accountBy, serve, startAppServer, startProxy } from './proxy-support.ts';
 
 // Tries logins on a host that must have the address 10.77.0.1, and prints one line for each. A load

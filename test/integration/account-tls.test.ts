@@ -1,5 +1,5 @@
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import { testServerIdentity } from '../support/mysql-server.ts';
 import { accountBy, serve, startAppServer, startProxy } from './proxy-support.ts';

@@ -1,6 +1,6 @@
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { startTestMySql, testAccount } from '../support/mysql-server.ts';

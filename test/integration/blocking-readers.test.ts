@@ -1,6 +1,7 @@
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ReaderHolds } from '../../mysql-bridge/replication/role/core/reader-holds.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';

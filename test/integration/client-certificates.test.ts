@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ConnectionOptions, createConnection } from 'mysql2/promise';
+import type { ConnectionOptions } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   authorityCertificate,
@@ -11,6 +11,7 @@ import {
   type Signer,
   withoutEnd,
 } from '../../base/x509.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';

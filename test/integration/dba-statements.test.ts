@@ -1,10 +1,11 @@
 import { existsSync, renameSync } from 'node:fs';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { bellLock, requestLock } from '../../mysql-bridge/formats/protocol/node-requests.ts';
 import { ensureAppAccount } from '../../mysql-bridge/server/accounts/app-account.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { SettingsManager } from '../../mysql-bridge/server-state/settings/settings-manager.ts';
 import { eventually } from '../support/eventually.ts';

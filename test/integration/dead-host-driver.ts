@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { codeBlock } from '../support/code-block.ts';
 import { dropPackets } from '../support/firewall.ts';
 import { StockMySql } from '../support/stock-mysql.ts';

@@ -1,4 +1,4 @@
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findObjections } from '../../cli/adopt/objections.ts';
 import { FindingList } from '../../cli/import/core/findings.ts';
@@ -9,6 +9,7 @@ import { requestTable } from '../../cli/import/move/move-record.ts';
 import { OldServer } from '../../cli/import/old-server.ts';
 import { readDefinitions, withDetails } from '../../cli/import/snapshot/read-definitions.ts';
 import { SnapshotSession } from '../../cli/import/snapshot/snapshot-session.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../support/eventually.ts';
 import { runAt } from '../support/followed-source.ts';
 import { addressOf, sourcePassword, sourceSeries, startSource } from '../support/source-server.ts';

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
 import { accountBy, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';
 

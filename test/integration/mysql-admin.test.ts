@@ -1,9 +1,10 @@
 import { inspect } from 'node:util';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { type Clock, SystemClock } from '../../base/clock.ts';
 import { bellLock } from '../../mysql-bridge/formats/protocol/node-requests.ts';
 import { classifyApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { isApplierError } from '../../mysql-bridge/server/control/replica-status.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';

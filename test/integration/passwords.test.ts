@@ -1,10 +1,11 @@
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { utf8 } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { AppAccountManager } from '../../mysql-bridge/replication/role/app-account-manager.ts';
 import { isHashOf } from '../../mysql-bridge/server/accounts/stored-password.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import type { TestMySql } from '../support/mysql-server.ts';

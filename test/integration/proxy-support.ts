@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
+import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { concatBytes } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -7,6 +7,7 @@ import { silentLogger } from '../../base/logger.ts';
 import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { writeHandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import {
   createProxy,
   defaultProxyLimits,

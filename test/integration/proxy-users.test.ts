@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { startTestMySql, testInstallation } from '../support/mysql-server.ts';
 import { accountBy } from './proxy-support.ts';
 import { makeWritable } from './source-support.ts';

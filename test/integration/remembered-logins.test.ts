@@ -1,10 +1,11 @@
 import { connect } from 'node:net';
 import { authPlugins } from 'mysql2';
-import { type ConnectionOptions, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { lookupsPerCount } from '../../mysql-bridge/server/accounts/account-reader.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { AccountLookups } from '../../proxy/account-lookups.ts';
 import { rememberedMs } from '../../proxy/core/login/remembered-logins.ts';
 import { eventually, until } from '../support/eventually.ts';

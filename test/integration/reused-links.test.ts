@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
+import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { socketOf } from '../../cli/client/driver-socket.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';

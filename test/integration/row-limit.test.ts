@@ -1,6 +1,6 @@
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { rowBytesMax } from '../../mysql-bridge/server/config/row-limit.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { startTestMySql } from '../support/mysql-server.ts';
 
 // The limit counts the memory of one row change, and no other. It is lowered here, so that small

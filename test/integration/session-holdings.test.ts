@@ -1,5 +1,5 @@
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { holdingsObstacle, unreported } from '../../proxy/core/move/obstacles.ts';
 import { HoldingsService } from '../../proxy/holdings-service.ts';

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { assert } from '../../base/assert.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import {
   replicationAccount,

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { until } from '../support/eventually.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import { serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { SwitchoverHold, type SwitchoverHoldParts } from '../../node/switchover-hold.ts';
 import type { ListedSession } from '../../proxy/proxy-api.ts';

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { listAccounts } from '../../mysql-bridge/consistency/compare/account-list.ts';
 import { type Mentions, noMentions } from '../../mysql-bridge/consistency/compare/core/mentions.ts';
@@ -11,6 +11,7 @@ import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.
 import { mayLookDifferent } from '../../mysql-bridge/consistency/verify/statement-causes.ts';
 import { mergeRuns, StatementLog } from '../../mysql-bridge/consistency/verify/statement-log.ts';
 import { grantTables } from '../../mysql-bridge/formats/sql/grant-tables.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { readAllowedSenders } from '../../mysql-bridge/server-state/settings/request-senders.ts';
 import { mustReach } from '../support/must-reach.ts';
 import type { TestMySql } from '../support/mysql-server.ts';

@@ -1,6 +1,7 @@
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';

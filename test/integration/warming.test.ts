@@ -1,8 +1,9 @@
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { readMsMax, type SampledRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import type { MySqlExit } from '../../mysql-bridge/server/mysql-server.ts';
 import { ReadStock } from '../../mysql-bridge/server-state/warming/core/read-stock.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createConnection } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { readSecret } from '../../node/config/secret-files.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import {

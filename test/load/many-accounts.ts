@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { renderTable } from '../../cli/text/table.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { connectAdministrator } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';

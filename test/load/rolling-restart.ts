@@ -41,7 +41,13 @@ class Application {
     this.name = `${checksConnections ? 'checking' : 'plain'} pool, ${usesTransactions ? 'transactions' : 'autocommit'}`;
     this.checksConnections = checksConnections;
     this.#usesTransactions = usesTransactions;
-    this.#pool = createPool({ host: '127.0.0.1', port: basePort, user: 'app', password: 'secret' });
+    this.#pool = createPool({
+      host: '127.0.0.1',
+      port: basePort,
+      user: 'app',
+      password: 'secret',
+      allowPublicKeyRetrieval: true,
+    });
     this.#clients = Array.from({ length: clientsEach }, (_, client) => this.#run(client));
   }
 

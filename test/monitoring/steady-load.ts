@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { createConnection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 
 interface LoadTarget {
   readonly nodes: readonly { readonly host?: string; readonly readWritePort: number }[];

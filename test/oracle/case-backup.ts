@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createConnection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { socketPathFor } from '../../mysql-bridge/server/process/socket-path.ts';
 import type { BinraftCluster } from '../support/binraft-cluster.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';

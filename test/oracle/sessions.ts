@@ -1,4 +1,5 @@
-import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import type { Connection, ResultSetHeader } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { accountPassword, database, type Statement } from './statement.ts';
 
 export interface Login {

@@ -4,12 +4,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import {
   makeClusterDirectory,
   planLocalCluster,
   writeLocalCluster,
 } from '../../cli/setup/local-cluster.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { runAt } from './followed-source.ts';

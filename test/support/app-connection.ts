@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { anyTls } from './cluster-settings.ts';
 import { eventually } from './eventually.ts';

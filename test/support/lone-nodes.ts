@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { parse, stringify } from 'yaml';
 import { addressText } from '../../base/host.ts';
 import { joined } from '../../cli/setup/kept-settings.ts';
@@ -13,6 +13,7 @@ import {
   planLocalCluster,
   writeLocalCluster,
 } from '../../cli/setup/local-cluster.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { reportOn } from './cluster-report.ts';
 import { testSettings } from './cluster-settings.ts';

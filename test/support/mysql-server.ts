@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
@@ -16,6 +16,7 @@ import {
   defaultTuning,
   type ServerTuning,
 } from '../../mysql-bridge/server/config/server-config.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import type { InternalAccount, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import type { EarlySessions } from '../../mysql-bridge/server/options/mysqld-options.ts';

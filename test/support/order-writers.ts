@@ -36,7 +36,13 @@ export class OrderWriters {
   }
 
   async #write(port: number): Promise<void> {
-    const pool = createPool({ host: '127.0.0.1', port, user: 'clerk', password: sourcePassword });
+    const pool = createPool({
+      host: '127.0.0.1',
+      port,
+      user: 'clerk',
+      password: sourcePassword,
+      allowPublicKeyRetrieval: true,
+    });
     while (!this.#isStopped) {
       this.#lastId += 1;
       const id = this.#lastId;

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from './eventually.ts';
 
 // Sessions that record the reported outcome of each command, which is later checked against the

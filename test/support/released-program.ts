@@ -1,5 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,18 +13,30 @@ export function extractCommit(commit: string, directory: string): void {
   execFileSync('tar', ['-x', '-C', directory], { input: archive });
 }
 
-/** The source of an earlier release from the Git history, which runs with today's dependencies. */
+/**
+ * Lets the source of an earlier release in `directory` find the mysql2 of its time. Today's
+ * driver refuses its logins without TLS, and would encode the bytes of its imports a second time.
+ */
+export function addReleasedDriver(directory: string): void {
+  const driver = join(root, 'node_modules/mysql2-released');
+  cpSync(driver, join(directory, 'node_modules/mysql2'), { recursive: true });
+}
+
+/** The source of an earlier release from the Git history, with today's other dependencies. */
 export class ReleasedProgram implements Disposable {
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'binraft-released-'));
+  readonly #source: string = join(this.#directory, 'source');
 
   constructor(commit: string) {
-    extractCommit(commit, this.#directory);
+    mkdirSync(this.#source);
+    extractCommit(commit, this.#source);
+    addReleasedDriver(this.#source);
     symlinkSync(join(root, 'node_modules'), join(this.#directory, 'node_modules'));
   }
 
   /** Its `main.ts`. */
   get main(): string {
-    return join(this.#directory, 'cli', 'main.ts');
+    return join(this.#source, 'cli', 'main.ts');
   }
 
   /** Runs one of its commands, and rejects if that fails. */

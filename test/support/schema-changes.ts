@@ -1,6 +1,6 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { createConnection } from 'mysql2/promise';
 import { definiteFailure } from '../../cli/fault-test/load/outcome.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { BinraftCluster, TestNode } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { connectRoot } from './root-connection.ts';

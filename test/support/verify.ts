@@ -1,7 +1,8 @@
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../base/errors.ts';
 import { statusDifferences } from '../../cli/fault-test/checks/convergence.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { anyTls } from './cluster-settings.ts';
 import { eventually } from './eventually.ts';

@@ -1,7 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
 import { definiteFailure } from '../../cli/fault-test/load/outcome.ts';
+import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { runAsApp } from './app-connection.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { anyTls } from './cluster-settings.ts';

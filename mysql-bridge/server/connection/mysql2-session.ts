@@ -1,4 +1,5 @@
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection } from './driver.ts';
 import { ownSessionSettings } from './session-settings.ts';
 import type { OpenSqlSession } from './sql-session.ts';
 

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { type Connection, createConnection, type QueryError } from 'mysql2';
+import type { Connection, QueryError } from 'mysql2';
 import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
@@ -13,6 +13,7 @@ import {
   temporaryRefusals,
 } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
+import { createStreamingConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { ownSessionSettings } from '../../../mysql-bridge/server/connection/session-settings.ts';
 import type { InternalAccount } from '../../../mysql-bridge/server/mysql-server.ts';
 import { ChangesError } from '../errors.ts';
@@ -55,7 +56,7 @@ export class CopySession implements Disposable {
     this.#clock = clock;
     this.#socket = connect({ host, port, lookup: lookupHost, noDelay: true });
     this.#socket.once('connect', () => silentHosts.watch(this.#socket));
-    this.#connection = createConnection({
+    this.#connection = createStreamingConnection({
       stream: this.#socket,
       host,
       user: account.user,

@@ -1,5 +1,5 @@
-import { createConnection } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import type { Answer, Site } from '../checks.ts';
 import type { Client } from '../clients.ts';
 import type { Answers } from '../matrix.ts';

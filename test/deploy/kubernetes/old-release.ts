@@ -1,4 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { addReleasedDriver } from '../../support/released-program.ts';
 import { checkout, run } from '../box.ts';
 import { docker } from '../docker.ts';
 
@@ -14,11 +15,12 @@ export async function buildOldImage(): Promise<string> {
   mkdirSync(directory);
   const unpack = 'git -C "$0" archive 98e7e00 | tar -x -C "$1" --exclude=test --exclude=docs';
   await run(['bash', '-o', 'pipefail', '-c', unpack, checkout, directory]);
+  addReleasedDriver(directory);
   const recipe = `FROM binraft
     USER 0
     COPY . /opt/old
-    RUN ln -s /opt/binraft/node_modules /opt/old && rm /usr/local/bin/binraft \\
-     && printf '#!/bin/sh\\nexec /opt/old/node_modules/node/bin/node /opt/old/cli/main.ts "$@"\\n' > /usr/local/bin/binraft \\
+    RUN ln -s /opt/binraft/node_modules /opt && rm /usr/local/bin/binraft \\
+     && printf '#!/bin/sh\\nexec /opt/node_modules/node/bin/node /opt/old/cli/main.ts "$@"\\n' > /usr/local/bin/binraft \\
      && chmod +x /usr/local/bin/binraft
     USER 999:999`;
   writeFileSync(`${directory}/Dockerfile`, recipe);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../../support/eventually.ts';
 import { run } from '../box.ts';
 import { signallerOf } from './fault-steps.ts';

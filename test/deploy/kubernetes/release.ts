@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import type { ClusterSummary } from '../../../node/cluster/status/cluster-summary.ts';
 import type { ClusterStatus } from '../../../node/cluster/status/node-status.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { FaultyLink } from '../../../cli/fault-test/nemesis/site.ts';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import type { ProblemCode } from '../../../node/cluster/status/problems.ts';
 import { loadTable } from '../../monitoring/steady-load.ts';
 import { eventually } from '../../support/eventually.ts';

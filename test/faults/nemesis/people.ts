@@ -1,8 +1,8 @@
 import type { Connection } from 'mysql2/promise';
-import { createConnection } from 'mysql2/promise';
 import type { Nemesis, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
 import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
 import { type ServingLeader, servingLeader } from '../../../cli/scratch/serving-leader.ts';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, kill, lifeOf } from '../../support/processes.ts';
 import type { FaultNode, FaultSite } from '../site.ts';

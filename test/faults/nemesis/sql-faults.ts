@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { loginTimeoutMs } from '../../../cli/fault-test/nemesis/clone.ts';
 import type { Observation, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
 import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
 import { type ServingLeader, servingLeader } from '../../../cli/scratch/serving-leader.ts';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 

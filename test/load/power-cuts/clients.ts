@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import type { Random } from '../../../base/random.ts';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { until } from '../../support/eventually.ts';
 
 const writers = 4;

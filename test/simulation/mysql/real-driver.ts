@@ -1,9 +1,10 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { startTestMySql, type TestMySql } from '../../support/mysql-server.ts';
 import {
   type AttachOptions,

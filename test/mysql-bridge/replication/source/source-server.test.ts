@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { expect, test, vi } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../../../base/bytes.ts';
 import { SystemClock } from '../../../../base/clock.ts';
@@ -14,6 +14,7 @@ import {
 } from '../../../../mysql-bridge/replication/source/source-server.ts';
 import { DumpClient } from '../../../../mysql-bridge/server/client/dump-client.ts';
 import { MySqlConnection } from '../../../../mysql-bridge/server/client/mysql-connection.ts';
+import { createConnection } from '../../../../mysql-bridge/server/connection/driver.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { testServerIdentity } from '../../../support/mysql-server.ts';
