@@ -5,6 +5,8 @@ import { parse as parseYaml } from 'yaml';
 // Finds version numbers that must not be in a release.
 
 export interface LockedPackage {
+  /** Set if the package is installed under an alias. */
+  readonly name?: string;
   readonly version: string;
   readonly dev?: boolean;
   readonly inBundle?: boolean;
@@ -25,7 +27,7 @@ export function packageNameOf(path: string): string {
 /** The packages installed in `directory` that the lock file lacks, as `name@version`. */
 export function unlockedPackages(checkout: string, directory: string): readonly string[] {
   const locked = [...readLock(checkout)].map(
-    ([path, { version }]) => `${packageNameOf(path) || 'binraft'}@${version}`,
+    ([path, { name, version }]) => `${name ?? packageNameOf(path)}@${version}`,
   );
   return installedPackages(directory).filter((installed) => !locked.includes(installed));
 }

@@ -42,6 +42,10 @@ test('a package of an untested version is found, also inside another package', (
   expect(unlockedPackages(checkout, directory.path)).toEqual(['@grpc/grpc-js@0.0.1']);
 });
 
+test('the lock file has every installed package, also one with an alias', () => {
+  expect(unlockedPackages(checkout, checkout)).toEqual([]);
+});
+
 test('the package, its lock file and the chart have one version', () => {
   expect(versionMismatches(checkout, packageVersion)).toEqual([]);
   expect(versionMismatches(checkout, '0.0.1')).toHaveLength(3);
