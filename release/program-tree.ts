@@ -52,7 +52,7 @@ async function installLocked(directory: string, { node }: Architecture): Promise
   await run(
     ...['npm', 'ci', `--prefix=${directory}`, '--os=linux', '--libc=glibc', `--cpu=${node}`],
     ...['--omit=dev', '--include=optional', '--ignore-scripts', '--no-bin-links'],
-    ...['--prefer-offline', '--no-audit', '--loglevel=error'],
+    ...['--no-audit', '--loglevel=error'],
   );
 }
 
