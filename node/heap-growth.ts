@@ -40,12 +40,11 @@ function setHeapGrowth(percent: number): void {
 
 /**
  * By default, every 64 MiB of buffers trigger a full collection, which costs a third of the CPU
- * time of a node that replicates large transactions. With these flags, buffers count towards the
- * heap limit, and 16 MiB of them trigger only a collection of the young generation.
+ * time of a node that replicates large transactions. With this flag, buffers count towards the
+ * heap limit, and most of them are freed by collections of the young generation.
  */
-export function collectBuffersYoung(): void {
+function collectBuffersYoung(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
-  setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
 }
 
 /**
