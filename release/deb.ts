@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
-import { readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import { listTree } from '../base/list-tree.ts';
 import type { ProgramTree } from './program-tree.ts';
 import { run } from './programs.ts';
 import {
@@ -55,7 +56,7 @@ function debianChangelog(): string {
 async function measure(
   root: string,
 ): Promise<{ readonly md5sums: string; readonly kibibytes: number }> {
-  const entries = await readdir(root, { recursive: true, withFileTypes: true });
+  const entries = await listTree(root);
   const files = entries.filter((entry) => entry.isFile());
   let md5sums = '';
   let kibibytes = entries.length - files.length;

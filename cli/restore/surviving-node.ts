@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { listTree } from '../../base/list-tree.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
@@ -92,7 +93,7 @@ export function logOf({ store, last }: SurvivingNode, first: number): ReadableLo
  * linked, and the rest is copied. The linked lock keeps the node from running meanwhile.
  */
 async function mirrorLog(log: string, mirror: string): Promise<void> {
-  for (const found of await readdir(log, { recursive: true, withFileTypes: true })) {
+  for (const found of await listTree(log)) {
     const from = join(found.parentPath, found.name);
     const to = join(mirror, relative(log, from));
     await mkdir(found.isDirectory() ? to : dirname(to), { recursive: true });

@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { createReadStream, createWriteStream, type Dirent } from 'node:fs';
-import { mkdir, readdir, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join, relative } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { syncDirectory } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
+import { listTree } from '../../base/list-tree.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { stateFile } from '../../base/state-file.ts';
 import { wereGtidsReset } from '../../mysql-bridge/consistency/repair/held-gtids.ts';
@@ -164,7 +165,7 @@ async function copyData(
   target: string,
   onCopied: (bytes: number) => void,
 ): Promise<void> {
-  const entries = await readdir(source, { recursive: true, withFileTypes: true });
+  const entries = await listTree(source);
   const pathOf = ({ parentPath, name }: Dirent): string => relative(source, join(parentPath, name));
   const directories = ['', ...entries.filter((entry) => entry.isDirectory()).map(pathOf)];
   for (const path of directories) await mkdir(join(target, path), { recursive: true, mode: 0o750 });

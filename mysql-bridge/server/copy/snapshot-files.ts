@@ -1,9 +1,10 @@
 import { createReadStream } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { syncDirectory } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { exists } from '../../../base/file-reader.ts';
+import { listTree } from '../../../base/list-tree.ts';
 import { TaskWindow } from '../../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { BlankPages, DamagedPage } from '../../formats/innodb/page-check.ts';
@@ -63,7 +64,7 @@ export async function syncAndVerifyFiles(
   onChunk: OnChunk,
   onBlank?: (blank: BlankPages) => void,
 ): Promise<SnapshotFile[]> {
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+  const entries = await listTree(directory);
   const paths = entries.map((entry) => {
     const path = join(entry.parentPath, entry.name).slice(directory.length + 1);
     return entry.isDirectory() ? `${path}/` : path;

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { lstat, mkdir, open, readdir, rename, rm, statfs, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { escape as quote } from 'mysql2';
 import { syncDirectory } from '../../../base/durable-files.ts';
 import { FatalError } from '../../../base/fatal.ts';
+import { listTree } from '../../../base/list-tree.ts';
 import { pathExists } from '../machine.ts';
 import type { InternalAccount, MySqlInstallation } from '../mysql-server.ts';
 import { initialArguments, recordInitialOptions } from '../options/initial-options.ts';
@@ -164,9 +165,7 @@ export async function bytesBelow(
   directory: string,
   isCounted: (name: string) => boolean = () => true,
 ): Promise<number> {
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true }).catch(
-    () => [],
-  );
+  const entries = await listTree(directory).catch(() => []);
   let sum = 0;
   for (const entry of entries) {
     if (!entry.isFile() || !isCounted(entry.name)) continue;
