@@ -128,9 +128,8 @@ export class ClusterSession implements Disposable {
   async parse(step: SessionStep): Promise<void> {
     await this.#retrying(async (connection) => {
       await this.#enterState(connection, step);
-      const sql = wireText(step.sql);
-      await connection.prepare(sql);
-      connection.unprepare(sql);
+      const statement = await connection.prepare(wireText(step.sql));
+      await statement.close();
     });
   }
 

@@ -1,5 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
 import type { ImportTarget } from '../../cli/import/cluster-connection.ts';
+import { ClusterSession } from '../../cli/import/cluster-session.ts';
 import type { Follower } from '../../cli/import/follow/follower.ts';
 import { database } from '../oracle/statement.ts';
 import { beginFollowing, followSession, openFollower, runAt } from '../support/followed-source.ts';
@@ -136,4 +138,12 @@ describe.each(['5.7', '8.4'] as const)('MySQL %s', (series) => {
     await disconnect(plain, 'importer');
     await expect(follow('INSERT INTO t VALUES (2)')).rejects.toThrow(reason);
   });
+});
+
+test('a statement that the server has only parsed does not stay prepared', async () => {
+  await runAt(plain, ...createImporter);
+  using session = new ClusterSession(target, new SystemClock());
+  await session.parse({ sql: Buffer.from('SELECT 1'), schema: '', settings: new Map() });
+  const rows = await session.run("SHOW GLOBAL STATUS LIKE 'Prepared_stmt_count'");
+  expect(rows).toMatchObject([{ Value: '0' }]);
 });

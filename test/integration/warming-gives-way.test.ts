@@ -238,9 +238,12 @@ test('a reader can prepare statements up to the limit, beside many distinct prep
   let passes = 0;
   const stopReader = repeatedly(async () => {
     passes += 1;
-    const more = Array.from({ length: 50 }, (_, at) => `SELECT -${at}`);
-    for (const sql of more) await reader.prepare(sql).catch((error) => errors.add(error.errno));
-    for (const sql of more) reader.unprepare(sql);
+    const more = [];
+    for (let at = 0; at < 50; at += 1)
+      more.push(
+        await reader.prepare(`SELECT -${at}`).catch((error) => void errors.add(error.errno)),
+      );
+    for (const statement of more) await statement?.close();
   });
   const step = (client: Connection, count: number) =>
     client.execute(`SELECT ${count % 500} FROM tiny WHERE id = ?`, [1]);
