@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import * as fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
+import { encodeText, textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
 import type { ConsumerRequest } from '../../node/changes/change-stream.ts';
 import { type ChangeEvent, type EventRow, parseEvent } from '../node/changes/change-event.ts';
@@ -25,7 +25,7 @@ beforeAll(async () => {
 
 afterAll(() => mysql?.[Symbol.asyncDispose]());
 
-test('every character of every older character set is decoded as SELECT returns it', async () => {
+test('every character of every older character set is decoded as SELECT returns it, and encoded again', async () => {
   let count = 0;
   for (const { name, collations } of await characterSetsOf(mysql.session)) {
     const readers = new Set(collations.map(textReaderOf));
@@ -37,6 +37,11 @@ test('every character of every older character set is decoded as SELECT returns 
     const decoded = [...read(all, 0, all.length)];
     const wrong = characters.filter(({ text }, at) => decoded[at] !== text).slice(0, 5);
     expect([name, wrong]).toEqual([name, []]);
+    const valid = new Set(characters.map(({ bytes }) => bytes.toString('hex')));
+    const unwritten = [...new Set(decoded)].filter(
+      (text) => !valid.has(encodeText(text, collations[0] ?? 0)?.toString('hex') ?? ''),
+    );
+    expect([name, unwritten.slice(0, 5)]).toEqual([name, []]);
     count += characters.length;
   }
   expect(count).toBeGreaterThan(200_000);

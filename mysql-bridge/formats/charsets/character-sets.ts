@@ -73,10 +73,40 @@ export function encodeText(text: string, collation: number): Buffer | null {
         (run) => run.codePoint <= codePoint && codePoint - run.codePoint <= run.last - run.first,
       )
       .map((run) => Buffer.from((run.first + codePoint - run.codePoint).toString(16), 'hex'));
-    const candidates = [libraryCharacter(name, character), ...corrected];
-    return candidates.find((bytes) => read(bytes, 0, bytes.length) === character);
+    const candidates = [...corrected, libraryCharacter(name, character)];
+    candidates.sort((left, right) => left.length - right.length);
+    const found = candidates.find((bytes) => read(bytes, 0, bytes.length) === character);
+    return (
+      found ?? searchedCodes.getOrInsertComputed(name, () => codesOf(name, read)).get(character)
+    );
   });
   return characters.every((bytes) => bytes !== undefined) ? Buffer.concat(characters) : null;
+}
+
+const searchedCodes = new Map<string, ReadonlyMap<string, Buffer>>();
+
+/**
+ * The characters of several bytes, found by reading every code. The library can read some that it
+ * cannot write, such as those of JIS X 0212.
+ */
+function codesOf(name: string, read: TextReader): ReadonlyMap<string, Buffer> {
+  const codes = new Map<string, Buffer>();
+  for (const bytes of possibleCodes()) {
+    const isOneCharacter = multiByte[name]?.(bytes[0] ?? 0, bytes[1] ?? 0) === bytes.length;
+    if (isOneCharacter) codes.getOrInsert(read(bytes, 0, bytes.length), bytes);
+  }
+  return codes;
+}
+
+/** All codes of two and three bytes, and those of gb18030 with four that are below U+10000. */
+function* possibleCodes(): Generator<Buffer> {
+  for (let high = 0x81; high < 0xff; high += 1) {
+    for (let low = 0x40; low < 0xff; low += 1)
+      yield* [Buffer.of(high, low), Buffer.of(0x8f, high, low)];
+    for (let first = 0x81; first <= 0x84; first += 1)
+      for (let digits = 0; digits < 100; digits += 1)
+        yield Buffer.of(first, 0x30 + Math.floor(digits / 10), high, 0x30 + (digits % 10));
+  }
 }
 
 /** Whether a text whose bytes are all below 128 is ASCII. */
