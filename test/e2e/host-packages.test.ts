@@ -124,7 +124,8 @@ function testProgram(architecture: Architecture): void {
     expect([...libraries].sort()).toEqual(['libatomic', 'libgcc_s', 'libstdc++']);
     // The last two are in the libstdc++ of GCC 7.
     const versions = ['GLIBC', 'GCC', 'CXXABI', 'GLIBCXX'].map(newest);
-    expect(versions).toEqual(['2.28', '4.3.0', '1.3.11', '3.4.21']);
+    const gcc = architecture.debian === 'amd64' ? '4.3.0' : '4.2.0';
+    expect(versions).toEqual(['2.28', gcc, '1.3.11', '3.4.21']);
     expect(await run('dpkg-deb', '--field', fileOf('deb', architecture), 'Depends')).toContain(
       'libatomic1, libc6 (>= 2.28), libgcc-s1 (>= 4.3), libstdc++6 (>= 7)',
     );
