@@ -91,8 +91,10 @@ const searchedCodes = new Map<string, ReadonlyMap<string, Buffer>>();
  */
 function codesOf(name: string, read: TextReader): ReadonlyMap<string, Buffer> {
   const codes = new Map<string, Buffer>();
+  const lengthOf = multiByte[name];
+  if (lengthOf === undefined) return codes;
   for (const bytes of possibleCodes()) {
-    const isOneCharacter = multiByte[name]?.(bytes[0] ?? 0, bytes[1] ?? 0) === bytes.length;
+    const isOneCharacter = lengthOf(bytes[0] ?? 0, bytes[1] ?? 0) === bytes.length;
     if (isOneCharacter) codes.getOrInsert(read(bytes, 0, bytes.length), bytes);
   }
   return codes;

@@ -4,8 +4,8 @@ import * as promises from 'mysql2/promise';
 // Every connection of the driver mysql2 is opened here, because two of its defaults do not suit us.
 
 /**
- * A login without TLS needs the server's public key. The callers go without TLS only on this host,
- * or where the user has chosen so.
+ * A login without TLS needs the server's public key. The callers go without TLS on this host, and
+ * where the TLS mode allows it: the default, PREFERRED, does so if a source offers no TLS.
  */
 const defaults: callbacks.ConnectionOptions = { allowPublicKeyRetrieval: true };
 
