@@ -51,7 +51,9 @@ beforeAll(async () => {
   proxy = await startProxy({ workers: 1, onReads: ({ reads }) => samples.push(...reads) });
   serve(proxy, primary);
   proxy.proxy.sampleReads(5000);
-  replica = await startTestMySql({ serverId: 2, earlySessions: warming });
+  // InnoDB keeps 16 MiB free, so it would evict reloaded pages from the tests' usual small pool.
+  const tuning = { bufferPoolBytes: 128 * 1024 * 1024 };
+  replica = await startTestMySql({ serverId: 2, earlySessions: warming, tuning });
   root = await replica.connect();
   await root.query(`SET GLOBAL super_read_only = OFF, SESSION sql_log_bin = OFF; ${schema}`);
   await root.query(
