@@ -37,7 +37,9 @@ export async function installClients(
   const newest = [...new Set(modules)].map((name) => `${name}@latest`);
   say(`installs into ${npmDirectory}: ${newest.join(' ')}`);
   mkdirSync(npmDirectory, { recursive: true });
-  await run('npm', ['install', '--prefix', npmDirectory, '--no-audit', '--no-fund', ...newest]);
+  // Under `npm run --silent`, npm would fail without a reason.
+  const options = ['--prefix', npmDirectory, '--no-audit', '--no-fund', '--loglevel=error'];
+  await run('npm', ['install', ...options, ...newest]);
 }
 
 /** Returns null if a part of the client is not installed. */

@@ -21,7 +21,8 @@ export function migrationFrameworks(npmDirectory: string): readonly Client[] {
     { name: 'Drizzle migrations', ...fromNpm('drizzle.ts', 'drizzle-orm', 'drizzle-kit') },
     {
       name: 'MikroORM migrations',
-      ...fromNpm('mikro-orm.ts', '@mikro-orm/core', '@mikro-orm/mysql', '@mikro-orm/migrations'),
+      // npm adds the version of @mikro-orm/core that these need, which may not be the newest.
+      ...fromNpm('mikro-orm.ts', '@mikro-orm/mysql', '@mikro-orm/migrations'),
     },
     {
       name: 'Django migrations',
