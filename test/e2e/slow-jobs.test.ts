@@ -63,7 +63,9 @@ async function slowCheck(replica: string): Promise<void> {
   const { pid } = (await nodes.status(replica)).mysql;
   const check = mustSucceed(asking('check'), { timeoutMs });
   {
-    using _slowed = new SlowedProcesses(pid === null ? [] : [pid], { runMs: 8, pauseMs: 800 });
+    // The pauses grow with the nodes' deadline, or mysqld would have the time to finish.
+    const turns = { runMs: 8, pauseMs: 800 * deadlineScale };
+    using _slowed = new SlowedProcesses(pid === null ? [] : [pid], turns);
     const outlasted = delay(1.1 * minuteMs * deadlineScale, 'still running');
     expect(await Promise.race([check, outlasted])).toBe('still running');
   }
