@@ -77,8 +77,8 @@ async function slowClone(id: string): Promise<void> {
   nodes.empty(id);
   nodes.configure(id, { snapshots: { mebibytesPerSecond: 1 } });
   nodes.start(id);
-  const isReceived = async () => nodes.outputOf(id).includes('clone-received') || null;
-  const minutes = await minutesOf(eventually(isReceived, `${id} has its clone`, timeoutMs));
+  const isReceived = async () => /clone-received|snapshot-fetched/.exec(nodes.outputOf(id));
+  const minutes = await minutesOf(eventually(isReceived, `${id} has its data`, timeoutMs));
   await settle(nodes);
 
   expect(minutes).toBeGreaterThan(10);
@@ -100,7 +100,8 @@ test.concurrent('a restore outlasts its five minutes', async () => {
   expect((await restoredRows(source, into, checksum)).rows).toEqual(expected);
 });
 
-test.concurrent('a backup outlasts the five minutes of its download', async () => {
+// This test comes last, because an emptied node would fetch its snapshot instead of a clone.
+test('a backup outlasts the five minutes of its download', async () => {
   const backup = mustSucceed(asking('backup', pathOf('slow-store-snapshot')), { timeoutMs });
   expect(await minutesOf(backup)).toBeGreaterThan(5.5);
   await rename(pathOf('slow-store-snapshot'), pathOf('snapshot'));
