@@ -3,7 +3,7 @@ import type { SimCluster } from './sim-cluster.ts';
 
 const visitUs = 2_000_000;
 
-/** Runs the command that `binraft status` names when no node has usable data. */
+/** Runs the command that `binraft status` names when no node has usable data, or a node asks. */
 export class LastCopyOperator {
   readonly #cluster: SimCluster;
   readonly #count: (what: string) => void;
@@ -21,7 +21,24 @@ export class LastCopyOperator {
 
   attend(): void {
     void this.#visit();
+    this.#choosePrimaryAfterReset();
     this.#cluster.simulation.after(visitUs, () => this.attend());
+  }
+
+  /**
+   * A node that dies before it has recorded a reset of its GTIDs applies the log again, and stops
+   * at a row that it has. Unless another replica gets past that row, the node asks for a choice.
+   */
+  #choosePrimaryAfterReset(): void {
+    const { isHealed, lastCopy, machines, primary, simulation } = this.#cluster;
+    const isAsked = machines.some(({ node }) =>
+      node?.bridge?.repairs.current.status.waitsFor?.startsWith('it may hold data'),
+    );
+    if (!(isAsked && isHealed && lastCopy.mayBeUnplaceable) || primary === null) return;
+    simulation.log('operator', `binraft repair --keep ${primary.id}`, 'important');
+    primary.node?.adminPort?.keep(primary.id).catch((error: unknown) => {
+      simulation.log('operator', String(error), 'important');
+    });
   }
 
   async #visit(): Promise<void> {
