@@ -17,6 +17,8 @@ export async function followOn(port: number, path: string): Promise<Server> {
       leader.write(answer);
     });
     leader.on('data', (bytes: Buffer) => file.append(bytes));
+    // A leader that ends before it has read the last answer resets the connection.
+    leader.on('error', () => undefined);
   });
   server.listen(port, '127.0.0.1');
   await once(server, 'listening');

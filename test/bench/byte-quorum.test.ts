@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import type { AddressInfo, Server } from 'node:net';
+import { type AddressInfo, connect, type Server } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ByteQuorum, followOn } from '../../bench/limits/byte-quorum.ts';
@@ -49,4 +50,18 @@ test('the leader and one follower are enough while the other does not respond', 
 
   await quorum.append(Uint8Array.of(1, 2, 3));
   expect(await readFile(join(directory.path, 'first'))).toHaveLength(3);
+});
+
+test('a follower outlives a leader that resets its connection', async () => {
+  using directory = temporaryDirectory();
+  const { server, port } = await startFollower(join(directory.path, 'follower'));
+  const leader = connect(port, '127.0.0.1');
+  const [accepted] = await once(server, 'connection');
+  leader.write('bytes');
+  await once(leader, 'data');
+
+  leader.resetAndDestroy();
+
+  await waitFor(() => expect(accepted.errored).toMatchObject({ code: 'ECONNRESET' }));
+  expect(server.listening).toBe(true);
 });
