@@ -3,7 +3,10 @@ import type { SimCluster } from './sim-cluster.ts';
 
 const visitUs = 2_000_000;
 
-/** Runs the command that `binraft status` names when no node has usable data, or a node asks. */
+/**
+ * Runs the command that `binraft status` names when no node has usable data. After a reset of
+ * GTIDs, it also answers a replica that asks whose data to keep.
+ */
 export class LastCopyOperator {
   readonly #cluster: SimCluster;
   readonly #count: (what: string) => void;
