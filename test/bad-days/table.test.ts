@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { allDays } from './days/all.ts';
-import { type DayResult, withResults } from './table.ts';
+import { badDaysPage, type DayResult, withResults } from './table.ts';
 import { byKind, type Outcome, type Verdict } from './verdict.ts';
 
 const emptyPage = 'Before.\n\n| day |\n\nAfter.\n';
 const days = ['rain', 'snow', 'sleet', 'hail'].map((name) => ({ name, story: `Much ${name}` }));
+
+const readPage = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
 function result(name: string, verdict: Verdict): DayResult {
   const outcome = (errors: number, pauseMs: number): Outcome => ({
@@ -44,7 +46,11 @@ test('the row of a day that no longer exists is dropped', () => {
 });
 
 test('the manual has a row for each day (regenerate it: vitest run test/bad-days -u)', async () => {
-  const path = '../../docs/concepts/bad-days.md';
-  const page = readFileSync(new URL(path, import.meta.url), 'utf8');
-  await expect(withResults(page, allDays, [])).toMatchFileSnapshot(path);
+  const page = readPage(badDaysPage);
+  await expect(withResults(page, allDays, [])).toMatchFileSnapshot(`../../${badDaysPage}`);
+});
+
+test('the README counts the days as the table does', () => {
+  const noWorse = readPage(badDaysPage).match(/\| no worse \|$/gm)?.length;
+  expect(readPage('README.md')).toContain(`In ${noWorse} of [${allDays.length} tested kinds`);
 });

@@ -2,7 +2,9 @@ import { assert } from '../../base/assert.ts';
 import type { Day } from './day.ts';
 import { type Outcome, type Outcomes, seconds, totalOf, type Verdict } from './verdict.ts';
 
-// The table in the manual. The page itself holds the results of earlier runs. Pure.
+// The table in the manual. The page itself holds the results of the last whole run. Pure.
+
+export const badDaysPage = 'docs/concepts/bad-days.md';
 
 export interface DayResult extends Outcomes {
   readonly name: string;

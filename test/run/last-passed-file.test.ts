@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { badDaysPage } from '../bad-days/table.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { LastPassedFile, lastPassedPath } from './last-passed-file.ts';
 import { dueParts, lastPassesText, parseLastPasses } from './last-passes.ts';
@@ -60,6 +61,20 @@ test('no pass is recorded if the code was changed before the part began, or whil
   commit();
   expect(begunUnchanged(1)).toBe(false);
   expect(read().size).toBe(0);
+});
+
+test('the bad days pass although they rewrite their own page', () => {
+  using root = temporaryDirectory();
+  const { file, commit, write, read } = checkoutIn(root.path);
+  mkdirSync(join(root.path, dirname(badDaysPage)), { recursive: true });
+  write(badDaysPage, 'old figures');
+  const tested = commit();
+
+  const record = file.begin('soak');
+  write(badDaysPage, 'new figures');
+
+  expect(record(1)).toBe(true);
+  expect(read().get('soak')?.commit).toBe(tested);
 });
 
 test('a part that has never passed is due, beside the oldest third of the others', () => {

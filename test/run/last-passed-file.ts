@@ -1,9 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { badDaysPage } from '../bad-days/table.ts';
 import { type LastPasses, lastPassesText, parseLastPasses } from './last-passes.ts';
 
 export const lastPassedPath = 'test/LAST-PASSED.md';
+/** A run writes these pages itself, so they do not count as changes of what it tests. */
+const writtenPages: readonly string[] = [lastPassedPath, badDaysPage];
 
 /** The committed table of long parts in a checkout. */
 export class LastPassedFile {
@@ -39,7 +42,8 @@ export class LastPassedFile {
   }
 
   #isCheckoutOf(commit: string): boolean {
-    return this.#git('diff', '--quiet', commit, '--', '.', `:!${lastPassedPath}`) !== null;
+    const excluded = writtenPages.map((path) => `:!${path}`);
+    return this.#git('diff', '--quiet', commit, '--', '.', ...excluded) !== null;
   }
 
   /** Null if the command fails. */

@@ -24,7 +24,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'aimed-faults': faults('--rounds 9 --nemesis aimed'),
   'five-nodes': faults('--rounds 1 --nodes 5'),
   'leader-kills': faults('--rounds 4 --nemesis kills'),
-  'bad-days': script('test:bad-days --no-table'),
+  'bad-days': script('test:bad-days'),
   speed: script('bench release'),
   // Debian 12 has no package of these two.
   clients: script('test:clients --optional gh-ost --optional Connector/Python'),
