@@ -48,7 +48,9 @@ export class PartBuilder {
   async finish(): Promise<BuiltPart> {
     this.#endBatch();
     this.#compressor?.end();
-    const stored = concatBytes((await this.#compressed) ?? this.#uncompressed);
+    const joined = concatBytes((await this.#compressed) ?? this.#uncompressed);
+    // The writer keeps hundreds of parts. A small one must not keep the compressor's buffer alive.
+    const stored = joined.length < joined.buffer.byteLength ? new Uint8Array(joined) : joined;
     return { bytes: this.#bytes, crc32: this.#crc32, stored };
   }
 
