@@ -69,7 +69,7 @@ export async function verifyNode(
   }
 }
 
-/** Deriving credentials is slow on purpose, and a backup makes thousands of requests. */
+/** New credentials need a key pair and signatures, and a backup makes thousands of requests. */
 async function credentialsFor(
   identity: Parameters<typeof makeNodeCredentials>[0],
 ): Promise<NodeCredentials> {

@@ -29,6 +29,9 @@ const deriveSlowly = promisify(scrypt) as (
   salt: string,
   length: number,
 ) => Promise<Buffer>;
+/** A process needs four: of two authorities, each for the current and the previous secret. */
+const seedsMax = 16;
+const seeds = new Map<string, Promise<Buffer>>();
 
 /**
  * The certificate authority of a cluster. Its key is derived from the cluster secret, so no file
@@ -53,7 +56,7 @@ async function deriveKeys(
   secret: string,
   purpose: string,
 ): Promise<Pick<Signer, 'publicKey' | 'privateKey'>> {
-  const seed = await deriveSlowly(secret, purpose, seedBytes);
+  const seed = await seedOf(secret, purpose);
   const number = (BigInt(`0x${seed.toString('hex')}`) % (groupOrder - 1n)) + 1n;
   const scalar = Buffer.from(number.toString(16).padStart(2 * keyBytes, '0'), 'hex');
   const curve = createECDH('prime256v1');
@@ -70,6 +73,20 @@ async function deriveKeys(
     },
   });
   return { privateKey, publicKey: createPublicKey(privateKey) };
+}
+
+/**
+ * Derives each seed once. A derivation takes 16 MiB, which the allocator then keeps for that thread
+ * of the pool, so a process that renews its certificates would grow with each renewal.
+ */
+function seedOf(secret: string, purpose: string): Promise<Buffer> {
+  const key = JSON.stringify([secret, purpose]);
+  return seeds.getOrInsertComputed(key, () => {
+    if (seeds.size >= seedsMax) seeds.clear();
+    const seed = deriveSlowly(secret, purpose, seedBytes);
+    seed.catch(() => seeds.delete(key));
+    return seed;
+  });
 }
 
 /**

@@ -1,3 +1,4 @@
+import { createHook } from 'node:async_hooks';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'node:tls';
@@ -155,4 +156,24 @@ test('during a change of the secret, nodes connect with either the old or the ne
     });
   }
   expect(await meet(() => older, dialOptions(newer, 'n1'))).toMatchObject({ caller: null });
+});
+
+test('renewed credentials repeat no slow derivation, which leaves 16 MiB in its thread', async () => {
+  const identity = { secret: 'used only by this test', clusterId: 'shop', node: 'n1' };
+  let derivations = 0;
+  const hook = createHook({
+    init: (_id, type) => {
+      if (type === 'SCRYPTREQUEST') derivations += 1;
+    },
+  }).enable();
+  using _hook = { [Symbol.dispose]: () => void hook.disable() };
+
+  const [first] = await Promise.all([1, 2, 3].map(() => makeNodeCredentials(identity)));
+  const renewed = await makeNodeCredentials({ ...identity, nowMs: Date.now() + 3_600_000 });
+
+  expect(renewed.certificate).not.toBe(first?.certificate);
+  expect(derivations).toBe(1);
+  await makeNodeCredentials({ ...identity, secret: 'another secret of this test' });
+  await makeNodeCredentials({ ...identity, clusterId: 'another cluster' });
+  expect(derivations).toBe(3);
 });
