@@ -1,7 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { decodeEventHeader } from '../../mysql-bridge/formats/binlog/event-header.ts';
+import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { OpenFeed } from '../../mysql-bridge/replication/source/event-feed.ts';
 import { watchLiveMemory } from '../support/live-memory.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import {
@@ -155,6 +158,48 @@ test('a dump that is cut inside a transaction begins that transaction again (HAZ
   await applied(c, source);
 
   expect(await checksums(c, 'app')).toEqual(await checksums(a, 'app'));
+});
+
+/** Passes events on, but ends one dump before the first event of each of these types, in turn. */
+function cuttingFeed(typesLeft: number[]): OpenFeed {
+  return (output) => {
+    let wholeTransactions = 0;
+    return {
+      async send({ events }) {
+        for (let rest = events; rest.length > 0;) {
+          const { type, eventSize } = decodeEventHeader(rest);
+          if (wholeTransactions >= 20 && type === typesLeft[0]) {
+            typesLeft.shift();
+            await output.flush();
+            throw new Error('the dump is cut');
+          }
+          output.beginEvent(eventSize);
+          output.write(rest.subarray(0, eventSize));
+          rest = rest.subarray(eventSize);
+        }
+        wholeTransactions += 1;
+      },
+      close: () => undefined,
+    };
+  };
+}
+
+test("a node's own server goes on after its dump was cut between two events of a transaction", async () => {
+  await using a = await startPrimary(1);
+  await using own = await startTestMySql({ serverId: 3, tuning: { replicaWorkers: 4 } });
+  const cutsLeft = [EventType.xid, EventType.writeRows, EventType.tableMap, EventType.query];
+  // As in a node, the format description comes from the server that is fed.
+  await using source = await startSource(own, {}, { serverId: 3, open: cuttingFeed(cutsLeft) });
+  const writer = await a.connect();
+  await writer.query('CREATE DATABASE app; CREATE TABLE app.t (id INT PRIMARY KEY)');
+  for (let id = 0; id < 200; id += 1) await writer.query(`INSERT INTO app.t VALUES (${id})`);
+  await source.append(a);
+
+  await follow(own, source.port);
+  await applied(own, source);
+
+  expect(cutsLeft).toEqual([]);
+  expect(await checksums(own, 'app')).toEqual(await checksums(a, 'app'));
 });
 
 test('an idle replica receives heartbeats with the position that it expects', async () => {

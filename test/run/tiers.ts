@@ -8,8 +8,13 @@ import { fullTierFiles, longTierFiles, mainJobFile, oneServerFiles } from './tes
 /** What a subject or a shard selects: a whole stage, or the path of one test file. */
 export type Part = Stage | string;
 
-/** The main job and the shutdown also run on these, as docs/operating/requirements.md says. */
+/** `test:full` also runs a few files on these, as docs/operating/requirements.md says. */
 const olderMysqlSeries: readonly string[] = ['8.0', '8.4'];
+const filesForOlderMysql: readonly string[] = [
+  mainJobFile,
+  'test/integration/shutdown-delay.test.ts',
+  'test/integration/source-replica.test.ts',
+];
 
 /** Node's own loader. Through Vite's, every call of an imported function is slower. */
 const nativeImports = ['--experimental.viteModuleRunner=false', '--experimental.nodeLoader=false'];
@@ -33,16 +38,13 @@ export const tiers: Readonly<Record<'test' | 'test:full' | 'test:long', readonly
   ],
   'test:full': [
     ...fullTierFiles(),
-    ...olderMysqlSeries.map((mysqlSeries) => ({
-      name: `main-job-mysql-${mysqlSeries}`,
-      command: { vitest: [mainJobFile] },
-      mysqlSeries,
-    })),
-    ...olderMysqlSeries.map((mysqlSeries) => ({
-      name: `shutdown-delay-mysql-${mysqlSeries}`,
-      command: { vitest: ['test/integration/shutdown-delay.test.ts'] },
-      mysqlSeries,
-    })),
+    ...filesForOlderMysql.flatMap((path) =>
+      olderMysqlSeries.map((mysqlSeries) => ({
+        name: `${basename(path, '.test.ts')}-mysql-${mysqlSeries}`,
+        command: { vitest: [path] },
+        mysqlSeries,
+      })),
+    ),
     {
       name: 'main-job-without-options',
       command: { vitest: [mainJobFile] },

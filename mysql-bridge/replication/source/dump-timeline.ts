@@ -76,6 +76,14 @@ export interface DumpTimelineOptions {
    * itself.
    */
   readonly isByPosition?: boolean;
+  /** The client is a MySQL replica, whose last dump may have ended inside a transaction. */
+  readonly isReplica?: boolean;
+}
+
+interface HeadOfFile {
+  readonly serverId: number;
+  readonly timestamp: number | null;
+  readonly isPlaced: boolean;
 }
 
 const eventSizeOffset = 9;
@@ -106,6 +114,7 @@ export class DumpTimeline {
   readonly #onlyFile: string | null;
   readonly #isFirstRotateChecked: boolean;
   readonly #isByPosition: boolean;
+  readonly #isReplica: boolean;
   #file = '';
   #offset = 0n;
   #clock: LogicalClock | null = null;
@@ -116,6 +125,7 @@ export class DumpTimeline {
     this.#onlyFile = options.onlyFile ?? null;
     this.#isFirstRotateChecked = options.isFirstRotateChecked ?? true;
     this.#isByPosition = options.isByPosition ?? false;
+    this.#isReplica = options.isReplica ?? false;
   }
 
   /** Whether the first file has begun. A replica waits for that, even if nothing follows. */
@@ -132,12 +142,20 @@ export class DumpTimeline {
    * its first transaction if that is known.
    */
   beginFile(index: number, first: LogicalClock | null = null): readonly Uint8Array[] {
+    // An applier ignores a ROTATE before the FORMAT_DESCRIPTION has rolled half a transaction back.
+    // MySQL 8.0 needs another ROTATE to reset its clock, or it refuses the repeated transaction.
+    const ending = this.#isReplica && !this.isBegun ? this.#headOf(index, first) : [];
+    return [...ending, ...this.#headOf(index, first)];
+  }
+
+  #headOf(index: number, first: LogicalClock | null): readonly Uint8Array[] {
     const isChecked = this.isBegun || this.#isFirstRotateChecked;
     this.#file = this.#onlyFile ?? fileAt(index);
     this.#offset = BigInt((this.#isByPosition ? first?.offset : undefined) ?? firstBinlogOffset);
     this.#clock = null;
     const rotate = buildArtificialRotate(this.position, this.#serverId);
     const formatDescription = atHeadOfFile(this.#formatDescription, {
+      serverId: this.#serverId,
       timestamp: first?.timestamp ?? null,
       isPlaced: !this.#isByPosition,
     });
@@ -186,15 +204,22 @@ export class DumpTimeline {
 /**
  * Gives the event the end position that it has at the head of a file. MySQL versions differ in
  * whether a replica counts an event without a position, so the two sides could disagree.
+ *
+ * It also gets the id of this source, because it was taken from the server that the node feeds.
+ * Only an event with a position and another server's id makes an applier roll back the transaction
+ * in which the last dump ended (`rpl_replica.cc`, `exec_relay_log_event`).
  */
 function atHeadOfFile(
   formatDescription: Uint8Array,
-  { timestamp, isPlaced }: { readonly timestamp: number | null; readonly isPlaced: boolean },
+  { serverId, timestamp, isPlaced }: HeadOfFile,
 ): Uint8Array {
   const header = decodeEventHeader(formatDescription);
   const body = formatDescription.subarray(eventHeaderBytes, -eventChecksumBytes);
   const logPos = isPlaced ? firstBinlogOffset + header.eventSize : 0;
-  return buildEvent({ ...header, timestamp: timestamp ?? header.timestamp, logPos }, body);
+  return buildEvent(
+    { ...header, serverId, timestamp: timestamp ?? header.timestamp, logPos },
+    body,
+  );
 }
 
 function withoutChecksum(event: Uint8Array): Uint8Array {

@@ -430,6 +430,8 @@ export class SourceServer implements AsyncDisposable {
     const formatDescription = this.#options.formatDescription();
     if (formatDescription === null) return null;
     const isWhole = isOneShot(request) && request.position === null;
+    const isByGtids = request.position === null && !isWhole;
+    const isReplica = isByGtids && request.replicaUuid !== null && request.consumer === undefined;
     return new DumpStream({
       ...parts,
       log: raft,
@@ -440,6 +442,7 @@ export class SourceServer implements AsyncDisposable {
         formatDescription,
         onlyFile: isWhole && request.file !== '' ? request.file : null,
         isByPosition: request.position !== null,
+        isReplica,
         isFirstRotateChecked: request.wantsChecksums,
       }),
       adapt: (payload) =>
