@@ -41,8 +41,10 @@ export async function provokeClone<Site extends OperatedSite>(
   const hasData = async (): Promise<true | null> => {
     const copy = (await site.status(recipient))?.snapshots?.fetching;
     donor = copy?.donor ?? donor;
+    // A node that holds the snapshot of a backup needs no clone. The fault then counts as a miss.
+    const hasCopy = logged('clone-received') + logged('server-from-snapshot') > 0;
     // The first few bytes are those of the login.
-    return (copy?.bytes ?? 0) > 1e6 || logged('clone-received') > 0 || null;
+    return (copy?.bytes ?? 0) > 1e6 || hasCopy || null;
   };
   await eventually(hasData, `${recipient} clones another node`, stepTimeoutMs);
   return {
@@ -53,7 +55,9 @@ export async function provokeClone<Site extends OperatedSite>(
       const isRebuilt = async (): Promise<true | null> =>
         (await site.status(recipient))?.mysql.hasCaughtUp || null;
       await eventually(isRebuilt, `${recipient} has a clone, and has caught up`, stepTimeoutMs);
-      return `${recipient} has its clone, at attempt ${logged('clone-begun')}`;
+      const attempts = logged('clone-begun');
+      if (attempts === 0) return `${recipient} was rebuilt from a snapshot, without a clone`;
+      return `${recipient} has its clone, at attempt ${attempts}`;
     },
   };
 }
