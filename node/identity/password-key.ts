@@ -1,5 +1,6 @@
-import { checkPrime, createHash, createPrivateKey, scrypt } from 'node:crypto';
+import { checkPrime, createHash, createPrivateKey } from 'node:crypto';
 import { promisify } from 'node:util';
+import { slowDigest } from '../../base/slow-digest.ts';
 
 const exponent = 65_537n;
 /** The key has 2,048 bits, like those that MySQL generates. */
@@ -7,11 +8,6 @@ const primeBytes = 128;
 const seedBytes = 48;
 
 const isPrime = promisify(checkPrime) as (candidate: bigint) => Promise<boolean>;
-const deriveSlowly = promisify(scrypt) as (
-  secret: string,
-  salt: string,
-  length: number,
-) => Promise<Buffer>;
 
 /**
  * The private RSA key with which the servers of a cluster receive passwords, as PEM. It is derived
@@ -22,7 +18,7 @@ const deriveSlowly = promisify(scrypt) as (
  * random bits. Clients store the result, so it must never change.
  */
 export async function derivePasswordKey(secret: string, clusterId: string): Promise<string> {
-  const seed = await deriveSlowly(secret, `binraft password key ${clusterId}`, seedBytes);
+  const seed = await slowDigest(secret, `binraft password key ${clusterId}`, seedBytes);
   const [p, q] = await Promise.all([firstPrime(seed, 'p'), firstPrime(seed, 'q')]);
   const d = inverse(exponent, (p - 1n) * (q - 1n));
   const numbers = { n: p * q, e: exponent, d, p, q, dp: d % (p - 1n), dq: d % (q - 1n) };

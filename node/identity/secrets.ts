@@ -1,5 +1,5 @@
-import { createHmac, scrypt } from 'node:crypto';
-import { promisify } from 'node:util';
+import { createHmac } from 'node:crypto';
+import { slowDigest } from '../../base/slow-digest.ts';
 
 /**
  * Passwords that nodes use among themselves and on their own servers, derived from the cluster's
@@ -41,10 +41,5 @@ const checkBytes = 4;
  * and so short that very many secrets share it.
  */
 export async function deriveSecretCheck(clusterSecret: string, clusterId: string): Promise<string> {
-  const derive = promisify(scrypt) as (
-    secret: string,
-    salt: string,
-    length: number,
-  ) => Promise<Buffer>;
-  return (await derive(clusterSecret, clusterId, checkBytes)).toString('hex');
+  return (await slowDigest(clusterSecret, clusterId, checkBytes)).toString('hex');
 }

@@ -1,16 +1,10 @@
-import {
-  createECDH,
-  createPrivateKey,
-  createPublicKey,
-  scrypt,
-  X509Certificate,
-} from 'node:crypto';
+import { createECDH, createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { chmod, stat, writeFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
-import { promisify } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { type ReadFile, readBlocking } from '../../base/file-reader.ts';
+import { slowDigest } from '../../base/slow-digest.ts';
 import { newKeys, pemOf, type Signer, serverCertificate } from '../../base/x509.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
@@ -24,11 +18,6 @@ const groupOrder = 0xffffffff_00000000_ffffffff_ffffffff_bce6faad_a7179e84_f3b9c
 const seedBytes = 48;
 const keyBytes = 32;
 
-const deriveSlowly = promisify(scrypt) as (
-  secret: string,
-  salt: string,
-  length: number,
-) => Promise<Buffer>;
 /** A process needs four: of two authorities, each for the current and the previous secret. */
 const seedsMax = 16;
 const seeds = new Map<string, Promise<Buffer>>();
@@ -75,15 +64,12 @@ async function deriveKeys(
   return { privateKey, publicKey: createPublicKey(privateKey) };
 }
 
-/**
- * Derives each seed once. A derivation takes 16 MiB, which the allocator then keeps for that thread
- * of the pool, so a process that renews its certificates would grow with each renewal.
- */
+/** Derives each seed once, or a process would grow with each renewal of its certificates. */
 function seedOf(secret: string, purpose: string): Promise<Buffer> {
   const key = JSON.stringify([secret, purpose]);
   return seeds.getOrInsertComputed(key, () => {
     if (seeds.size >= seedsMax) seeds.clear();
-    const seed = deriveSlowly(secret, purpose, seedBytes);
+    const seed = slowDigest(secret, purpose, seedBytes);
     seed.catch(() => seeds.delete(key));
     return seed;
   });

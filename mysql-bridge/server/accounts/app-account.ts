@@ -1,8 +1,9 @@
-import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { isDeepStrictEqual, promisify } from 'node:util';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { escape as quote } from 'mysql2';
 import { utf8 } from '../../../base/bytes.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { slowDigest } from '../../../base/slow-digest.ts';
 import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { importRole, killRole } from '../../formats/protocol/kill-role.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
@@ -281,20 +282,13 @@ function foundAccountOf(row: SqlRow): FoundAccount {
   };
 }
 
-/**
- * Slow on purpose, so that a user who can read accounts cannot guess the password by brute force.
- */
-const digestOf = promisify(scrypt) as (
-  password: string,
-  salt: Buffer,
-  length: number,
-) => Promise<Buffer>;
 const saltBytes = 12;
 const digestBytes = 24;
 
+/** The digest is slow, so that a user who can read accounts cannot guess the password. */
 async function attributeClauseOf({ password, isAdministrator }: AppAccount): Promise<string> {
   const salt = randomBytes(saltBytes);
-  const digest = await digestOf(password, salt, digestBytes);
+  const digest = await slowDigest(password, salt, digestBytes);
   const applied = `${salt.toString('base64url')}.${digest.toString('base64url')}`;
   return `ATTRIBUTE ${quote(JSON.stringify({ binraft: { applied }, ...(isAdministrator && addedAttribute) }))}`;
 }
@@ -303,7 +297,7 @@ async function isMarkOf(mark: string, { account, matches }: EnsureOptions): Prom
   const { user, password } = account;
   if (isDeepStrictEqual(matches.get(user), { mark, password })) return true;
   const [salt = '', storedDigest = ''] = mark.split('.');
-  const digest = await digestOf(password, Buffer.from(salt, 'base64url'), digestBytes);
+  const digest = await slowDigest(password, Buffer.from(salt, 'base64url'), digestBytes);
   const expected = Buffer.from(storedDigest, 'base64url');
   const isMatch = expected.length === digestBytes && timingSafeEqual(expected, digest);
   if (isMatch) matches.set(user, { mark, password });
