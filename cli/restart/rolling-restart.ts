@@ -81,8 +81,14 @@ function whyUnhealthy(cluster: ClusterStatus, clock: Clock): string | null {
   for (const member of cluster.nodes) {
     if (member.kind !== 'reached') return `${member.id} does not answer`;
     const { mysql, raft } = member.status;
-    if (mysql.health !== 'ok' && !raft.isRemoved)
-      return `${member.id} is not healthy: ${mysql.complaints[0] ?? mysql.reason}`;
+    if (mysql.health === 'ok' || raft.isRemoved) continue;
+    const [complaint] = mysql.complaints;
+    if (complaint !== undefined) return `${member.id} is not healthy: ${complaint}`;
+    // The reason of a step in a normal start, such as "follows the log", would explain nothing.
+    if (mysql.health === 'starting') return `the MySQL of ${member.id} is still starting`;
+    return mysql.health === 'degraded'
+      ? `${member.id} knows no leader`
+      : `the MySQL of ${member.id} is down: ${mysql.reason}`;
   }
   return summarize(cluster, clock.wallMs()).reason;
 }

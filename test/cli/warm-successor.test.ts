@@ -108,13 +108,17 @@ test('a failover during the wait is not followed by a switchover', async () => {
   expect(steps).toEqual([]);
 });
 
-test('a rolling restart stops if another node has failed during the wait', async () => {
-  const failed: NodeChange = { mysql: { health: 'degraded', complaints: ['MySQL is down'] } };
-  const { address, steps } = await clusterThatGets({}, {}, failed);
+test.each([
+  ['n3 is not healthy: MySQL is down', { health: 'degraded', complaints: ['MySQL is down'] }],
+  ['n3 knows no leader', { health: 'degraded', reason: 'follows the log' }],
+  ['the MySQL of n3 is still starting', { health: 'starting', reason: 'follows the log' }],
+  ['the MySQL of n3 is down: mysqld has exited', { health: 'down', reason: 'mysqld has exited' }],
+])('a rolling restart stops if, after the wait, %s', async (expected, mysql) => {
+  const { address, steps } = await clusterThatGets({}, {}, { mysql });
   const options = { address, isDryRun: false, isForced: false, timeoutMs: 60_000 };
 
   await expect(rollingRestart({ ...options, ...commandShell() })).rejects.toThrow(
-    'n1 was not restarted: n3 is not healthy: MySQL is down',
+    `n1 was not restarted: ${expected}`,
   );
   expect(steps).toEqual([]);
 });
