@@ -105,6 +105,9 @@ function readerLine(
   nowMs: number,
 ): string {
   const ago = (time: string): string => agoText(time, nowMs);
+  // The index of these readers is minutes behind what they have received, so it is not their lag.
+  if (!name.startsWith('backup '))
+    return `The ${name} was last seen ${ago(seenAt)}, and may ask again for the log after index ${index}.`;
   const end = commitIndex > index ? `, and the log is now at ${commitIndex}` : '';
   const seen = `The ${name} was at log index ${index} ${ago(seenAt)}${end}`;
   if (provenAt === undefined) return `${seen}.`;

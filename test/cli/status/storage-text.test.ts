@@ -21,8 +21,12 @@ test('what repairs have set aside is listed with its size', () => {
   expect(text).toContain('replaced in replaced-rows.sql (12 MiB)');
 });
 
-test('a backup that is behind is shown with the end of the log', () => {
-  const readers = [{ name: 'backup /b', index: 269, seenAt: '1970-01-01T00:00Z' }];
+test.each([
+  ['backup /b', 'was at log index 269 2 s ago, and the log is now at 5000.'],
+  ['replica 78', 'was last seen 2 s ago, and may ask again for the log after index 269.'],
+  ['consumer search', 'was last seen 2 s ago, and may ask again for the log after index 269.'],
+])("the %s is shown with its index, but only a backup's counts as lag", (name, expected) => {
+  const readers = [{ name, index: 269, seenAt: '1970-01-01T00:00Z' }];
   const status = {
     node: 'n2',
     raft: { firstIndex: 1, commitIndex: 5000 },
@@ -33,7 +37,7 @@ test('a backup that is behind is shown with the end of the log', () => {
 
   const text = renderStorage(cluster, { colours: false, nowMs: 2000 }).replaceAll(/\s+/g, ' ');
 
-  expect(text).toContain('was at log index 269 2 s ago, and the log is now at 5000.');
+  expect(text).toContain(`The ${name} ${expected}`);
 });
 
 test('a proof that is dated in the future does not look recent', () => {
