@@ -1,15 +1,20 @@
 import { execFile } from 'node:child_process';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { assert } from '../../base/assert.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import {
+  checksums,
   replicationAccount,
   scalar,
   startPrimary,
   startSource,
   type TestSource,
+  until,
 } from './source-support.ts';
 
 const run = promisify(execFile);
@@ -19,13 +24,14 @@ async function runClient(
   command: readonly string[] | null,
   source: TestSource,
   options: readonly string[],
+  signal?: AbortSignal,
 ): Promise<string> {
   assert(command !== null, 'the installation has this client');
   const [program = '', ...words] = command;
   const { user, password } = replicationAccount;
   const connect = [`--host=127.0.0.1`, `--port=${source.port}`, `--user=${user}`];
   const all = [...words, '--no-defaults', ...connect, `--password=${password}`, ...options];
-  const { stdout } = await run(program, all, { maxBuffer: outputBytesMax });
+  const { stdout } = await run(program, all, { maxBuffer: outputBytesMax, signal });
   return stdout;
 }
 
@@ -68,6 +74,53 @@ test('mysqlbinlog reads every transaction and ends at the end of the log', async
   for (const text of [all, toLast, withoutGtids]) expect(gtidsIn(text)).toEqual(everything);
   expect(gtidsIn(some)).toEqual([21, 23, 24].map((number) => `${uuid}:${number}`));
 });
+
+test.each(['BINLOG-DUMP-NON-GTIDS', 'BINLOG-DUMP-GTIDS'])(
+  'the files that mysqlbinlog archives with %s can be replayed in one session',
+  async (protocol) => {
+    await using primary = await startPrimary(1);
+    await using empty = await startPrimary(2);
+    await using source = await startSource(primary);
+    using archive = temporaryDirectory();
+    const writer = await primary.connect();
+    await writer.query('CREATE DATABASE app; CREATE TABLE app.t (v VARCHAR(20) PRIMARY KEY)');
+    for (const value of ['first', 'second', 'the last row'])
+      await writer.query(`INSERT INTO app.t VALUES ('${value}'); FLUSH BINARY LOGS`);
+    await writer.query("CREATE TABLE app.u (id INT PRIMARY KEY) COMMENT 'the end'");
+    await source.append(primary);
+    const { mysqlbinlogCommand, mysqlCommand } = primary.installation;
+    const files = async () =>
+      (await readdir(archive.path)).toSorted().map((name) => join(archive.path, name));
+
+    const stop = new AbortController();
+    const options = [`--read-from-remote-source=${protocol}`, '--raw', '--stop-never'];
+    const archiving = runClient(
+      mysqlbinlogCommand,
+      source,
+      [...options, `--result-file=${archive.path}/`, 'binraft.000000000001'],
+      stop.signal,
+    );
+    await until(async () => {
+      const last = (await files()).at(-1);
+      return last !== undefined && (await readFile(last)).includes('the end');
+    });
+    stop.abort();
+    await expect(archiving).rejects.toThrow('aborted');
+    const [reader = '', ...readerWords] = mysqlbinlogCommand ?? [];
+    const { stdout } = await run(reader, [...readerWords, '--no-defaults', ...(await files())]);
+    const [client = '', ...clientWords] = mysqlCommand ?? [];
+    const { user, password } = empty.account;
+    const login = [`--socket=${empty.server.socketPath}`, `-u${user}`, `-p${password}`];
+    const replay = run(client, [...clientWords, '--no-defaults', ...login]);
+    replay.child.stdin?.end(stdout);
+    await replay;
+
+    expect(await files()).toHaveLength(4);
+    expect(await checksums(empty, 'app')).toEqual(await checksums(primary, 'app'));
+    const gtids = 'SELECT @@gtid_executed';
+    expect(await scalar(await empty.connect(), gtids)).toBe(await scalar(writer, gtids));
+  },
+);
 
 test('mysqlbinlog with a file position gets an error that names the alternative', async () => {
   await using primary = await startPrimary(1);

@@ -287,3 +287,25 @@ test("a replica that was loaded from a dump needs no table for the nodes' histog
   const [rows] = await (await replica.connect()).query('SELECT id FROM app.binraft_histograms');
   expect(rows).toEqual([{ id: 7 }]);
 });
+
+test("an external replica with a node's server id stops before it would skip a transaction", async () => {
+  await using primary = await startPrimary(1);
+  await using replica = await startTestMySql({ serverId: 1 });
+  await using source = await startSource(primary, {}, { serverId: 2 });
+  const [writer, reader] = [await primary.connect(), await replica.connect()];
+  await writer.query('CREATE DATABASE app; CREATE TABLE app.t (id INT PRIMARY KEY) SELECT 1 AS id');
+  await source.append(primary);
+
+  await follow(replica, source.port);
+  await until(async () => {
+    const { errors, readPosition } = await replicaStatus(reader);
+    return errors !== '' || readPosition > 500;
+  });
+
+  expect((await replicaStatus(reader)).errors).toMatch(
+    /error 1236.*give the replica another server_id/,
+  );
+  await reader.query('STOP REPLICA; SET GLOBAL server_id = 3; START REPLICA');
+  await applied(replica, source);
+  expect(await checksums(replica, 'app')).toEqual(await checksums(primary, 'app'));
+});

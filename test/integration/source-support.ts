@@ -68,7 +68,7 @@ export interface TestSource extends AsyncDisposable {
 export async function startSource(
   formatFrom: TestMySql,
   limits: Partial<SourceLimits> = {},
-  own?: { readonly serverId: number; readonly open: OpenFeed },
+  own?: { readonly serverId: number; readonly open?: OpenFeed },
 ): Promise<TestSource> {
   const formatDescription = await captureFormatDescription({
     endpoint: { kind: 'unix', path: formatFrom.server.socketPath },

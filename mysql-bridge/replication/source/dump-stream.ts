@@ -22,7 +22,7 @@ import type { EventFeed, FeedOutput, OpenFeed } from './event-feed.ts';
 import { EventPackets } from './event-packets.ts';
 import { indexAfter } from './find-position.ts';
 import { fileAt, type LogFilePosition, startOfLog } from './log-file-position.ts';
-import { fatalDumpError, retryableDumpError } from './source-error.ts';
+import { fatalDumpError, retryableDumpError, sameServerId } from './source-error.ts';
 import type { DumpRequest } from './source-session.ts';
 
 /** What a dump needs to know of the ledger. */
@@ -295,7 +295,7 @@ export class DumpStream {
     }
   }
 
-  /** False when the dump must end before this entry, as its transaction is not complete. */
+  /** False when the dump must end before this entry: its transaction is incomplete or refused. */
   async #sendEntry(entry: Entry, executed: GtidSet): Promise<boolean> {
     if (entry.kind !== EntryKind.data) return true;
     const logged = decodeEntryPayload(entry.payload);
@@ -307,16 +307,26 @@ export class DumpStream {
       if (finalIndex === 'unfinished') return false;
       if (finalIndex === 'abandoned') return true;
       if (this.#isLeftOut(logged, executed)) return true;
-      const clock = readLogicalClock(logged);
-      for (const event of this.#options.timeline.before(entry.index, clock)) this.#add(event);
-      this.#sendingUntil = finalIndex;
-      this.#position?.begin(entry.index);
+      if (!this.#beginTransaction(logged, entry.index, finalIndex)) return false;
     }
     await this.#sendEvents(payload, entry.index);
     if (entry.index === this.#sendingUntil) {
       assert(this.#events.isBetweenTransactions, 'the final payload ends the transaction');
       this.#sendingUntil = null;
     }
+    return true;
+  }
+
+  /** False if the transaction is refused, which ends the dump. */
+  #beginTransaction(first: EntryPayload, firstIndex: LogIndex, finalIndex: LogIndex): boolean {
+    const clock = readLogicalClock(first);
+    if (wouldSkip(this.#options, clock.serverId)) {
+      this.end(sameServerId(clock.serverId));
+      return false;
+    }
+    for (const event of this.#options.timeline.before(firstIndex, clock)) this.#add(event);
+    this.#sendingUntil = finalIndex;
+    this.#position?.begin(firstIndex);
     return true;
   }
 
@@ -465,6 +475,14 @@ function fateIn(entries: readonly Entry[], scan: TransactionScan, firstIndex: Lo
     if (scan.openFrom !== firstIndex) return 'abandoned';
   }
   return 'unfinished';
+}
+
+/**
+ * A replica silently drops events with its own server id. It checks only that the port has another
+ * id, but the events keep those of the nodes.
+ */
+function wouldSkip({ externalUuid, request }: DumpStreamOptions, writerId: number): boolean {
+  return Boolean(externalUuid) && request.program === 'mysqld' && request.serverId === writerId;
 }
 
 /** The old server of a move has the data of the cutover under GTIDs of its own. */

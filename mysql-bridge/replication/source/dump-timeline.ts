@@ -78,6 +78,11 @@ export interface DumpTimelineOptions {
   readonly isByPosition?: boolean;
   /** The client is a MySQL replica, whose last dump may have ended inside a transaction. */
   readonly isReplica?: boolean;
+  /**
+   * `mysqlbinlog` resets `gtid_next` only at a FORMAT_DESCRIPTION that has a position. Without
+   * that reset, its output cannot be replayed beyond the first file.
+   */
+  readonly isMysqlbinlog?: boolean;
 }
 
 interface HeadOfFile {
@@ -115,6 +120,7 @@ export class DumpTimeline {
   readonly #isFirstRotateChecked: boolean;
   readonly #isByPosition: boolean;
   readonly #isReplica: boolean;
+  readonly #isMysqlbinlog: boolean;
   #file = '';
   #offset = 0n;
   #clock: LogicalClock | null = null;
@@ -126,6 +132,7 @@ export class DumpTimeline {
     this.#isFirstRotateChecked = options.isFirstRotateChecked ?? true;
     this.#isByPosition = options.isByPosition ?? false;
     this.#isReplica = options.isReplica ?? false;
+    this.#isMysqlbinlog = options.isMysqlbinlog ?? false;
   }
 
   /** Whether the first file has begun. A replica waits for that, even if nothing follows. */
@@ -157,7 +164,7 @@ export class DumpTimeline {
     const formatDescription = atHeadOfFile(this.#formatDescription, {
       serverId: this.#serverId,
       timestamp: first?.timestamp ?? null,
-      isPlaced: !this.#isByPosition,
+      isPlaced: !this.#isByPosition || this.#isMysqlbinlog,
     });
     this.sent(formatDescription.length);
     return [isChecked ? rotate : withoutChecksum(rotate), formatDescription];

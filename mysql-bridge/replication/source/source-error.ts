@@ -84,6 +84,12 @@ export const replicaReplaced: ErrPacket = fatalDumpError(
   'A replica with the same server_uuid as this replica has connected to the source',
 );
 
+export function sameServerId(serverId: number): ErrPacket {
+  return fatalDumpError(
+    `A server with the replica's own server_id ${serverId} wrote the next transaction, so the replica would skip it: give the replica another server_id`,
+  );
+}
+
 /** The replica tries again by itself. */
 export function retryableDumpError(message: string): ErrPacket {
   return { number: ErrorNumber.serverShutdown, sqlState: '08S01', message };

@@ -443,6 +443,7 @@ export class SourceServer implements AsyncDisposable {
         onlyFile: isWhole && request.file !== '' ? request.file : null,
         isByPosition: request.position !== null,
         isReplica,
+        isMysqlbinlog: request.program === 'mysqlbinlog',
         isFirstRotateChecked: request.wantsChecksums,
       }),
       adapt: (payload) =>

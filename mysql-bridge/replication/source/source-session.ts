@@ -65,6 +65,8 @@ export interface DumpRequest extends BinlogDumpGtid {
   readonly wantsChecksums: boolean;
   /** The name of a consumer of changes, which may be empty. Undefined for every other client. */
   readonly consumer?: string | undefined;
+  /** The name that the client gave itself at its login, such as `mysqlbinlog`. */
+  readonly program?: string | undefined;
 }
 
 /** The user and the session choices for a login at the primary. */
@@ -370,6 +372,7 @@ export class SourceSession {
       replicaUuid: this.#variable('replica_uuid', 'slave_uuid'),
       wantsChecksums: this.#variable('source_binlog_checksum', 'master_binlog_checksum') !== 'NONE',
       consumer: this.#consumer,
+      program: new Map(this.#login.response.attributes).get('program_name'),
     };
     return [{ kind: 'start-dump', request }];
   }
@@ -391,8 +394,8 @@ export class SourceSession {
 }
 
 const positionDumpRefused = fatalDumpError(
-  'Could not find this file and position: SHOW BINARY LOG STATUS names those of this source. Better use GTIDs: ' +
-    'SOURCE_AUTO_POSITION=1, or with mysqlbinlog --read-from-remote-source=BINLOG-DUMP-GTIDS and --exclude-gtids',
+  'Could not find this file and position. SHOW BINARY LOGS names the files at the start and the end of the log. ' +
+    'It is better to use GTIDs: SOURCE_AUTO_POSITION=1, or with mysqlbinlog --read-from-remote-source=BINLOG-DUMP-GTIDS and --exclude-gtids',
 );
 
 /** Some clients end the name of a file with zeros, as C does. */

@@ -434,9 +434,8 @@ export const bridgeMutations: readonly Mutation[] = [
       },
       {
         file: 'mysql-bridge/replication/source/dump-stream.ts',
-        find: '      this.#sendingUntil = finalIndex;',
-        replace:
-          "      this.#sendingUntil = finalIndex === 'abandoned' ? entry.index : finalIndex;",
+        find: '    this.#sendingUntil = finalIndex;',
+        replace: "    this.#sendingUntil = finalIndex === 'abandoned' ? firstIndex : finalIndex;",
       },
     ],
     scenario: 'cluster',
