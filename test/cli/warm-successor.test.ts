@@ -108,7 +108,7 @@ test('a failover during the wait is not followed by a switchover', async () => {
   expect(steps).toEqual([]);
 });
 
-test.each([
+test.each<[string, NonNullable<NodeChange['mysql']>]>([
   ['n3 is not healthy: MySQL is down', { health: 'degraded', complaints: ['MySQL is down'] }],
   ['n3 knows no leader', { health: 'degraded', reason: 'follows the log' }],
   ['the MySQL of n3 is still starting', { health: 'starting', reason: 'follows the log' }],

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import type { NodeStatus } from '../../../node/cluster/status/node-status.ts';
 import { eventually } from '../../scratch/eventually.ts';
 import { servingLeader, statuses } from '../../scratch/serving-leader.ts';
 import { connectTo } from '../../scratch/sql-target.ts';
@@ -22,6 +23,8 @@ const stepTimeoutMs = scaledDeadline(300_000);
 export const loginTimeoutMs: number = scaledDeadline(30_000);
 /** A node decides about compaction every five seconds. */
 const compactionTimeoutMs = scaledDeadline(20_000);
+/** A new snapshot retains the log beyond its limit, for ten times the time that it took. */
+const snapshotHoldMsMax = scaledDeadline(900_000);
 const twoPollsMs = 12_000;
 const absencesMax = 3;
 /** Takes the log past the size at which it is compacted. */
@@ -66,8 +69,7 @@ export async function provokeClone<Site extends OperatedSite>(
 export async function leaveBehind(site: OperatedSite, id: string): Promise<void> {
   for (let absence = 1; absence <= absencesMax; absence += 1) {
     await killNode(site, id);
-    const compacting = compactLogs(site, site.heldLogMiB + compactedAfterMiB);
-    if (await compacting.finally(() => site.start(id))) return;
+    if (await exceedHeldLog(site).finally(() => site.start(id))) return;
     // No limit applies to a node that left while it was catching up, as after an earlier fault.
     await allNodesBack(site);
     await delay(twoPollsMs);
@@ -75,10 +77,37 @@ export async function leaveBehind(site: OperatedSite, id: string): Promise<void>
   throw new Error(`the log was not compacted while ${id} was down`);
 }
 
+/** Like `compactLogs`, but passes the limit of the held log, and waits for snapshots' holds. */
+export async function exceedHeldLog(site: OperatedSite): Promise<boolean> {
+  const lastIndex = await extendLog(site, site.heldLogMiB + compactedAfterMiB);
+  const endMs = performance.now() + snapshotHoldMsMax;
+  do {
+    if (await isSoonCompacted(site, lastIndex)) return true;
+  } while (performance.now() < endMs && isHeldForSnapshot(await statuses(site), lastIndex));
+  return false;
+}
+
+/** Whether a snapshot is the reason why some node keeps the entry after `index`. */
+function isHeldForSnapshot(running: readonly NodeStatus[], index: number): boolean {
+  const all = running.flatMap(({ snapshots }) => snapshots ?? []);
+  const holds = new Set(all.map(({ logHold }) => logHold?.index));
+  const copies = all.flatMap(({ held, taking }) => [...held, ...(taking ? [taking] : [])]);
+  return copies.some((one) => one.index <= index && holds.has(one.index));
+}
+
 /** Grows the log, and returns whether all running nodes then compact what it had before. */
 export async function compactLogs(site: OperatedSite, mebibytes: number): Promise<boolean> {
+  return await isSoonCompacted(site, await extendLog(site, mebibytes));
+}
+
+/** Returns the index at which the log ended before. */
+async function extendLog(site: OperatedSite, mebibytes: number): Promise<number> {
   const lastIndex = Math.max(...(await statuses(site)).map(({ raft }) => raft.lastIndex));
   await eventually(() => growLog(site, mebibytes), 'the log grows', stepTimeoutMs);
+  return lastIndex;
+}
+
+async function isSoonCompacted(site: OperatedSite, lastIndex: number): Promise<boolean> {
   const isCompacted = async (): Promise<true | null> => {
     const running = await statuses(site);
     const isPast = running.every(({ raft }) => raft.firstIndex > lastIndex + 1);
