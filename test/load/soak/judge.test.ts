@@ -44,6 +44,16 @@ test('a leak is found among changes of role', () => {
   ]);
 });
 
+test('a server that is sampled before or after it has started its appliers has no leak', () => {
+  const threads = (at: number) => {
+    const isJoining = at % 10 === 0;
+    const [role, value] = [isJoining ? 'joining' : 'replica', isJoining && at < 200 ? 84 : 102];
+    return { readings: [{ owner: 'n1 mysqld', what: 'threads', role, value }] };
+  };
+
+  expect(findingsOf(threads)).toEqual([]);
+});
+
 test('a leak that each switchover frees is found in the calm part', () => {
   expect(findingsOf((at) => descriptors(at, isCalm(at) ? at - 200 : 0))).toEqual([
     expect.stringMatching(/as primary rose .* in the calm part/),

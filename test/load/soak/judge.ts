@@ -56,8 +56,10 @@ export const switchoverLoad = 'switchovers';
 
 const riseMax = 0.05;
 const errorShareMax = 0.1;
-/** Fewer values have no steady median. The roles in the middle of a switchover stay below this. */
+/** Fewer values have no steady median. */
 const valuesMin = 4;
+/** In this role a server starts its appliers, so a value is that of a primary or of a replica. */
+const roleWithoutLevel = 'joining';
 
 export function judge(samples: readonly Sample[], ruleOf: RuleOf): Verdict {
   const series = new Map(samples.flatMap(({ readings }) => readings.map((r) => [nameOf(r), r])));
@@ -85,6 +87,7 @@ export function judge(samples: readonly Sample[], ruleOf: RuleOf): Verdict {
 /** The calm part is judged by itself too, because a switchover may free what a role has leaked. */
 function levelRows(samples: readonly Sample[], series: Reading, rule: { noise: number }): Row[] {
   const roles = new Set(samples.flatMap((sample) => readingIn(sample, series)?.role ?? []));
+  roles.delete(roleWithoutLevel);
   const spans = [
     ['whole run', samples],
     ['calm part', samples.filter(({ isCalm }) => isCalm)],
