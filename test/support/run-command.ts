@@ -53,10 +53,11 @@ export async function whileRunning(
   args: readonly string[],
   said: RegExp,
   use: (output: string) => Promise<void>,
+  { timeoutMs = lastResortMs }: CommandOptions = {},
 ): Promise<Ended> {
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: lastResortMs,
+    timeout: timeoutMs,
   });
   const closed = new Promise<number | null>((resolve) => child.once('close', resolve));
   let output = '';

@@ -26,6 +26,8 @@ import { contentDifferences, contentsOf } from './node-contents.ts';
 // drop and the final state.
 
 const lastWrites = `${faultsDatabase}.last_writes`;
+/** The backup of a long run takes minutes to verify and to restore. */
+const patiently = { timeoutMs: 20 * 60_000 };
 
 export class BackupTrial implements Disposable {
   readonly #site: RunningSite;
@@ -73,7 +75,7 @@ export class BackupTrial implements Disposable {
     const untilMs = await completeUntilMs(this.#backup);
     const behindMs = destroyedMs - untilMs;
 
-    await mustSucceed(['backup', 'verify', this.#backup]);
+    await mustSucceed(['backup', 'verify', this.#backup], patiently);
     const contents = await this.#restored(
       'drop',
       ['--before', `DROP TABLE ${dropped}`],
@@ -154,6 +156,7 @@ export class BackupTrial implements Disposable {
       async (said) => {
         if (running.test(said)) found.push(await read({ directory }));
       },
+      patiently,
     );
     if (status !== 0 || found[0] === undefined) throw new Error(`the restore failed: ${output}`);
     return found[0];
