@@ -78,7 +78,7 @@ export async function leaveBehind(site: OperatedSite, id: string): Promise<void>
 }
 
 /** Like `compactLogs`, but passes the limit of the held log, and waits for snapshots' holds. */
-export async function exceedHeldLog(site: OperatedSite): Promise<boolean> {
+async function exceedHeldLog(site: OperatedSite): Promise<boolean> {
   const lastIndex = await extendLog(site, site.heldLogMiB + compactedAfterMiB);
   const endMs = performance.now() + snapshotHoldMsMax;
   do {
