@@ -1,21 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { messageOf } from '../../base/errors.ts';
 import { trustedMs } from '../../mysql-bridge/replication/role/server-monitor.ts';
 import { connectApp } from '../support/app-connection.ts';
 import type { BinraftCluster } from '../support/binraft-cluster.ts';
-import { eventually, until } from '../support/eventually.ts';
-import { isDead, kill, lifeOf, pause, whilePaused } from '../support/processes.ts';
-import { connectRoot } from '../support/root-connection.ts';
+import { until } from '../support/eventually.ts';
+import { kill, pause, whilePaused } from '../support/processes.ts';
 import { mustSucceed } from '../support/run-command.ts';
+import { shutDownDuringStall } from './shutdown-during-stall.ts';
 
-/** Commits whose answers name no GTID, so that the proxy cannot look them up in the log. */
-const unnamedCommits: readonly ((id: number) => string)[] = [
-  (id) => `SELECT stalls.writing(${id})`,
-  (id) => `CALL stalls.failing(${id})`,
-  (id) => `BEGIN; DO stalls.writing(${id}); CREATE TABLE stalls.t (id INT)`,
-];
+const proxyError = /^PROXY_|Connection lost/;
+const notCommitted = /^PROXY_(NOT_EXECUTED|TRANSACTION_ROLLED_BACK)/;
 
 /** The tests of a node that stalls for longer than its proxy's permissions last. */
 export function stallTests(cluster: () => BinraftCluster): void {
@@ -70,50 +65,18 @@ export function stallTests(cluster: () => BinraftCluster): void {
   });
 
   test('commits that a shutdown of mysqld releases while its node stalls are not answered and lost', async () => {
-    await cluster().settled();
-    const leader = await cluster().leader();
-    await using sessions = new AsyncDisposableStack();
-    const connect = async () => sessions.use(await connectApp(cluster(), leader.ports.readWrite));
-    await (await connect()).query(`CREATE DATABASE stalls;
-      CREATE TABLE stalls.t (id INT PRIMARY KEY);
-      CREATE FUNCTION stalls.writing(id INT) RETURNS INT BEGIN
-        DO GET_LOCK('start', 600); DO RELEASE_LOCK('start');
-        INSERT INTO stalls.t VALUES (id); RETURN id;
-      END;
-      CREATE PROCEDURE stalls.failing(id INT) BEGIN
-        DO stalls.writing(id); SIGNAL SQLSTATE '45000';
-      END`);
-    const root = sessions.use(await connectRoot(cluster().node(leader.node)));
-    const untilAllAre = (state: string): Promise<unknown> =>
-      eventually(async () => {
-        const [rows] = await root.query<RowDataPacket[]>('SHOW PROCESSLIST');
-        const waiting = rows.filter((row) => new RegExp(state, 'i').test(row['State']));
-        return waiting.length === unnamedCommits.length || null;
-      }, `all commits wait for ${state}`);
-    await root.query("DO GET_LOCK('start', 0)");
-    const apps = await Promise.all(unnamedCommits.map(connect));
-    const answers = unnamedCommits.map((sql, id) =>
-      apps[id]?.query(sql(id)).then(() => 'OK', messageOf),
-    );
-    await untilAllAre('user lock');
-    // The round of this read also confirms the leadership for the waiting commands.
-    await (await connect()).query('SELECT 1');
+    const { answers, committed } = await shutDownDuringStall(cluster(), 'replaced');
 
-    await whilePaused(leader.pid, async () => {
-      await root.query("DO RELEASE_LOCK('start')");
-      await untilAllAre('semi-sync ack|handler commit');
-      const server = lifeOf(leader.mysql.pid);
-      kill(server.pid, 'SIGTERM');
-      await until(() => isDead(server), 'mysqld has shut down');
-    });
+    expect(committed).toEqual([]);
+    expect(answers).toEqual(answers.map(() => expect.stringMatching(proxyError)));
+  });
 
-    const errors = await Promise.all(answers);
-    await cluster().settled();
-    const rows = await eventually(async () => {
-      await using app = await connectApp(cluster(), (await cluster().leader()).ports.readWrite);
-      return (await app.query('SELECT id FROM stalls.t'))[0];
-    }, 'the new primary answers');
-    expect(rows).toEqual([]);
-    expect(errors).toEqual(errors.map(() => expect.stringMatching(/^PROXY_|Connection lost/)));
+  test('if the stalled leader is not replaced, no answer contradicts what became of such commits', async () => {
+    const { answers, committed } = await shutDownDuringStall(cluster(), 'kept');
+
+    for (const [id, answer] of answers.entries()) {
+      if (committed.includes(id)) expect(answer).not.toMatch(notCommitted);
+      else expect(answer).toMatch(proxyError);
+    }
   });
 }
