@@ -1,14 +1,18 @@
 import type { Connection } from 'mysql2/promise';
 import type { Nemesis, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
 import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
-import { type ServingLeader, servingLeader } from '../../../cli/scratch/serving-leader.ts';
+import {
+  type ServingLeader,
+  servingLeader,
+  statuses,
+} from '../../../cli/scratch/serving-leader.ts';
 import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, kill, lifeOf } from '../../support/processes.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { peopleVariants } from './catalogue.ts';
 import { schemaChanges } from './schema-changes.ts';
-import { appSession, leaderSession, repeat, stormFault } from './sql-faults.ts';
+import { appSession, leaderSession, nodeOf, repeat, stormFault } from './sql-faults.ts';
 
 // Everyday work of database users that can disturb a cluster, done with the application's account.
 
@@ -52,8 +56,8 @@ async function makeDatabase(site: FaultSite): Promise<ServingLeader> {
 const readTable = `${database}.looked_at`;
 
 /**
- * Leaves a read transaction open on every read-only port, alters the table, and kills the leader's
- * MySQL. Writes must resume.
+ * Leaves a read transaction open on the read-only port of every node that answers, alters the
+ * table, and kills the leader's MySQL. Writes must resume.
  */
 async function blockingReaders(
   site: FaultSite,
@@ -94,7 +98,10 @@ async function readAndAlter(
     await writer.query(`DROP TABLE IF EXISTS ${readTable}`);
     await writer.query(`CREATE TABLE ${readTable} (id INT PRIMARY KEY, v INT)`);
     await writer.query(`INSERT INTO ${readTable} VALUES (1, 1), (2, 2)`);
-    for (const node of site.nodes) readers.push(await reader(site, node, statements));
+    // An overlapping fault can keep a node away for longer than this one waits.
+    for (const { node } of await statuses(site)) {
+      readers.push(await reader(site, nodeOf(site, node), statements));
+    }
     await writer.query(`ALTER TABLE ${readTable} ADD COLUMN w INT, ALGORITHM=COPY`);
     return { leader, readers };
   } catch (thrown) {

@@ -10,7 +10,7 @@ import { socketPathFor } from '../../../mysql-bridge/server/process/socket-path.
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
-import { nodeOf, randomFollower, replacedFault } from './sql-faults.ts';
+import { nodeOf, replacedFault, runningReplica } from './sql-faults.ts';
 
 // Attaches a second semisynchronous replica directly to a node's MySQL (HAZARDS H11), which only an
 // administrator can do. It acknowledges a position far beyond the end of the binlog. MySQL trusts
@@ -24,8 +24,6 @@ const farAhead = { file: 'binlog.2147483647', offset: 4n };
 const stayMs = 400;
 const loginTimeoutMs = 10_000;
 const attachMsMax = 30_000;
-/** Long enough for a node to follow again after two overlapping faults. */
-const followsMs = 60_000;
 const rogueServerId = 4_294_967_000;
 const rogueUuid = '0badc0de-0000-4000-8000-00000000beef';
 
@@ -47,20 +45,9 @@ export async function rogueThatLeaves(
 }
 
 /** A follower gets no writes, but semisync would no longer block one. */
-export async function rogueFollower(
-  strike: Strike<FaultSite>,
-  leader: ServingLeader,
-): Promise<StruckFault> {
+export async function rogueFollower(strike: Strike<FaultSite>): Promise<StruckFault> {
   const { site } = strike;
-  const node = randomFollower(strike, leader);
-  const pid = await eventually(
-    async () => {
-      const status = await site.status(node.id);
-      return status?.mysql.role === 'replica' ? status.mysql.pid : null;
-    },
-    `${node.id} follows`,
-    followsMs,
-  );
+  const { node, pid } = await runningReplica(strike);
   return await strikeRogue({ site, node, pid });
 }
 

@@ -3,7 +3,11 @@ import type { Connection } from 'mysql2/promise';
 import { loginTimeoutMs } from '../../../cli/fault-test/nemesis/clone.ts';
 import type { Observation, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
 import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
-import { type ServingLeader, servingLeader } from '../../../cli/scratch/serving-leader.ts';
+import {
+  type ServingLeader,
+  servingLeader,
+  statuses,
+} from '../../../cli/scratch/serving-leader.ts';
 import { createConnection } from '../../../mysql-bridge/server/connection/driver.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
@@ -22,6 +26,26 @@ export function randomFollower(
   const follower = others[random.below(0, others.length)];
   if (follower === undefined) throw new Error('nobody follows');
   return follower;
+}
+
+/** A random replica whose node answers. An overlapping fault can keep another away for minutes. */
+export async function runningReplica({
+  site,
+  random,
+}: Strike<FaultSite>): Promise<{ readonly node: FaultNode; readonly pid: number }> {
+  const replicas = await eventually(
+    async () => {
+      const found = (await statuses(site)).flatMap(({ node, mysql: { role, pid } }) =>
+        role === 'replica' && pid !== null ? [{ node: nodeOf(site, node), pid }] : [],
+      );
+      return found.length === 0 ? null : found;
+    },
+    'a node runs a replica',
+    seenMs,
+  );
+  const replica = replicas[random.below(0, replicas.length)];
+  if (replica === undefined) throw new Error('nobody follows');
+  return replica;
 }
 
 export interface Storm {

@@ -12,9 +12,9 @@ import {
   appSession,
   leaderSession,
   nodeOf,
-  randomFollower,
   repeat,
   replacedFault,
+  runningReplica,
   stormFault,
 } from './sql-faults.ts';
 import { unloggedOnFollower, unloggedOnPrimary } from './unlogged.ts';
@@ -155,14 +155,9 @@ async function harm(
  * Makes a follower writable and writes to it. The write must never commit, and the node must stop
  * that server.
  */
-async function writableFollower(
-  strike: Strike<FaultSite>,
-  leader: ServingLeader,
-): Promise<StruckFault> {
+async function writableFollower(strike: Strike<FaultSite>): Promise<StruckFault> {
   const { site } = strike;
-  const follower = randomFollower(strike, leader);
-  const pid = (await site.status(follower.id))?.mysql.pid ?? null;
-  if (pid === null) throw new Error(`${follower.id} runs no server`);
+  const { node: follower, pid } = await runningReplica(strike);
   const server = lifeOf(pid);
   await using root = await connectRoot(follower);
   const atMs = performance.now();

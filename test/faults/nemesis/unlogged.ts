@@ -6,7 +6,7 @@ import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
-import { nodeOf, randomFollower } from './sql-faults.ts';
+import { nodeOf, runningReplica } from './sql-faults.ts';
 
 // An administrator writes with the binlog turned off (HAZARDS N8, H10).
 
@@ -27,11 +27,9 @@ export async function unloggedOnPrimary(
 }
 
 /** Turns the binlog off on a replica, with the statements at the start of a mysqldump file. */
-export async function unloggedOnFollower(
-  strike: Strike<FaultSite>,
-  leader: ServingLeader,
-): Promise<StruckFault> {
-  return await unlogged(strike.site, randomFollower(strike, leader).id, async (root) => {
+export async function unloggedOnFollower(strike: Strike<FaultSite>): Promise<StruckFault> {
+  const { node } = await runningReplica(strike);
+  return await unlogged(strike.site, node.id, async (root) => {
     await root.query('SET GLOBAL read_only = 0');
     await root.query('SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN');
     await root.query('SET @@SESSION.SQL_LOG_BIN= 0');
