@@ -22,7 +22,7 @@ export const nodeSizesSchema = z.object({
 export type NodeSizes = Readonly<z.infer<typeof nodeSizesSchema>>;
 
 const mebibyte = 1024 * 1024;
-/** The least memory that a node and its MySQL need in addition to the buffer pool and the sessions. */
+/** The least memory that a node and its MySQL need besides the buffer pool and the sessions. */
 export const baseMemoryMiB = 830;
 /** A session has a client, a server, and perhaps another node; it may be on either port. */
 const filesPerSession = 6;
