@@ -39,7 +39,7 @@ const clientCollations: readonly string[] = [
 
 /**
  * The conditions of the rows that exist, but that an index lacks under their value in `zone`. An
- * index that the server uses for no such lookup is left out.
+ * index that the server uses for no such lookup is left out. `ask` must read from one snapshot.
  */
 export async function missingEntries(
   ask: ApplierSql,
@@ -110,11 +110,24 @@ async function lookUp(
   return missing.map(({ condition }) => condition);
 }
 
-/** The first of the zones in which the indexes have all these rows; null if there is none. */
+/**
+ * The first of the zones in which the indexes have all these rows; null if there is none. All
+ * lookups share one snapshot. Otherwise a row that is changed meanwhile would be missing in the
+ * right zone, and would no longer contradict the next one.
+ */
 export async function zoneOfEntries(
   ask: ApplierSql,
   question: ZoneQuestion,
 ): Promise<string | null> {
+  await ask('START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
+  try {
+    return await firstFittingZone(ask, question);
+  } finally {
+    await ask('ROLLBACK');
+  }
+}
+
+async function firstFittingZone(ask: ApplierSql, question: ZoneQuestion): Promise<string | null> {
   // A row that was missing in one zone rules out most others at a fraction of the cost.
   let conditions: readonly string[] = [];
   for (const zone of question.zones) {
