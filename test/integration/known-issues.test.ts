@@ -1,3 +1,4 @@
+import { readFile, stat } from 'node:fs/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { assert } from '../../base/assert.ts';
@@ -132,6 +133,11 @@ const issues: readonly KnownIssue[] = [
           ],
           observe: loggedAndOriginal('id'),
         },
+        {
+          title: 'a prepared CREATE EVENT logs its time zone, as it does when it is sent as text',
+          setUp: ["SET time_zone = '+07:13'"],
+          observe: zoneOfEventIsLogged,
+        },
       ]),
 ];
 
@@ -152,6 +158,22 @@ describe.for(issues)('known issue %$', ({ title, setUp, observe, isAffected = tr
 
 function bothOf(one: string, other: string): Observation {
   return async (session) => [await scalar(session, one), await scalar(session, other)];
+}
+
+/** Whether the binlog names the session's zone: for a prepared statement, and for its text. */
+async function zoneOfEventIsLogged(session: Connection): Promise<readonly [boolean, boolean]> {
+  const path = `${await scalar(session, 'SELECT @@datadir')}${await scalar(session, 'SHOW BINARY LOG STATUS')}`;
+  const isLogged = async (send: (sql: string) => Promise<unknown>): Promise<boolean> => {
+    const { size } = await stat(path);
+    await send("CREATE EVENT e ON SCHEDULE AT '2037-01-01' DO DO 0");
+    const logged = (await readFile(path)).subarray(size);
+    await session.query('DROP EVENT e');
+    return logged.includes('+07:13');
+  };
+  return [
+    await isLogged((sql) => session.execute(sql)),
+    await isLogged((sql) => session.query(sql)),
+  ];
 }
 
 /** Whether the statements change the number of rows in `t`, and whether they log anything. */

@@ -80,6 +80,12 @@ const repairs: readonly Repair[] = [
   },
   // The log has neither the values of a functional index nor always the time zone that gave them.
   { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },
+  // MySQL logs no time zone for a prepared CREATE EVENT, so an applier keeps that of its thread.
+  {
+    kinds: [repairKind],
+    causes: [/^CREATE EVENT .*-- .*prepared|'CREATE EVENT /s, /primary in \w+\.nightly$/],
+    mayEscapeStock: true,
+  },
   // MySQL logs a VECTOR with more dimensions than it accepts.
   { kinds: [repairKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
 ];
