@@ -55,6 +55,8 @@ const repairs: readonly Repair[] = [
     causes: [new RegExp(`${numbering.source}.*at the same time`)],
     mayEscapeStock: true,
   },
+  // The sort fails, because its copy cannot compute a stored column from a text that is no number.
+  { kinds: [repairKind], causes: [numbering, /\|\| '1'\) STORED/, /(?:INSERT|UPDATE) IGNORE/] },
   { kinds: [repairKind], causes: [new RegExp(`'${emptyPassword.source}`)] },
   { kinds: [repairKind], causes: [/'[\w,]*ANSI\b/, notAlone(createSelect)] },
   { kinds: [repairKind, stopKind(13146)], causes: [notAlone(likeTemporary)] },
