@@ -57,7 +57,7 @@ export class Oracle implements CaseRunner {
       finds.some((find) => !actual.finds.includes(find) && !actual.incidents.includes(find));
     if (!differsFromPlain(verdict)) return verdict;
     for (let repeat = 0; repeat < repeatsMax; repeat += 1) {
-      const again = await this.#plain.run(steps);
+      const again = await this.#plain.run(steps, (at) => at % repeatsMax === repeat);
       if (again.contents === null) return crashVerdict(again);
       if (!isDeepStrictEqual(again.statements, expected.statements)) continue;
       const other = verdictOf(again, actual);

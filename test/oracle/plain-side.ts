@@ -63,8 +63,11 @@ export class PlainSide implements AsyncDisposable {
     return this.#server.port;
   }
 
-  /** Turns steps into statements one at a time, each for the tables that exist by then. */
-  async run(steps: readonly Step[]): Promise<Expectation> {
+  /**
+   * Turns steps into statements one at a time, each for the tables that exist by then. The server
+   * opens its tables again before the steps that `reopensAt` chooses by their position.
+   */
+  async run(steps: readonly Step[], reopensAt?: (at: number) => boolean): Promise<Expectation> {
     await reset(this.root);
     const statements: Statement[] = [];
     const answers: Answer[] = [];
@@ -77,7 +80,9 @@ export class PlainSide implements AsyncDisposable {
       answers.push(answer);
       return answer;
     };
-    for (const step of steps) {
+    for (const [at, step] of steps.entries()) {
+      // Between steps no session holds LOCK TABLES, for which this would wait.
+      if (reopensAt?.(at)) await this.root.query('FLUSH LOCAL TABLES');
       const written = step(catalog);
       if (
         written.some(

@@ -72,9 +72,9 @@ export class StockReplica implements CaseRunner {
     return pair;
   }
 
-  async run(steps: readonly Step[]): Promise<StockRun> {
+  async run(steps: readonly Step[], reopensAt?: (at: number) => boolean): Promise<StockRun> {
     if (!this.#isFollowing) await this.#reattach();
-    const expected = await this.#parts.source.run(steps);
+    const expected = await this.#parts.source.run(steps, reopensAt);
     const { contents } = expected;
     const stockFind = contents && ((await this.#catchUp()) ?? (await this.#compare(contents)));
     this.#isFollowing = contents !== null && stockFind === null;
