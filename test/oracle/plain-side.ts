@@ -98,10 +98,14 @@ export class PlainSide implements AsyncDisposable {
       }
       if (answers.at(-1)?.outcome !== 'OK' && (await this.#restartIfCrashed()))
         return { statements, answers, contents: null };
-      if (written.some(({ sql }) => /\b(?:TABLE|INDEX)\b/.test(sql)))
-        catalog = await readCatalog(this.root);
+      catalog = await this.#catalogAfter(written, catalog);
     }
     return { statements, answers, contents: await readContents(this.root) };
+  }
+
+  async #catalogAfter(written: readonly Statement[], before: Catalog): Promise<Catalog> {
+    const mayDiffer = written.some(({ sql }) => /\b(?:TABLE|INDEX)\b/.test(sql));
+    return mayDiffer ? await readCatalog(this.root) : before;
   }
 
   async #restartIfCrashed(): Promise<boolean> {
