@@ -5,8 +5,8 @@ import type { Answer } from './sessions.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
 // Everything in which the cluster may differ from the plain server, or may need a repair. Each
-// entry stands in docs/developing/sql.md or docs/known-issues.md. What is not documented there
-// is a fault, and never belongs here.
+// entry stands in docs/developing/sql.md, docs/known-issues.md or docs/concepts/guarantees.md.
+// What is not documented there is a fault, and never belongs here.
 
 export interface Refusal {
   readonly code: string;
@@ -46,7 +46,8 @@ const emojiMember = /(?:ENUM|SET)\([^)]*[\u{10000}-\u{10FFFF}]/u;
 const repairs: readonly Repair[] = [
   // The proxy cannot prepare these statements.
   {
-    kinds: [repairKind],
+    // If the primary dies before the verification, the numbers of the next primary count.
+    kinds: [repairKind, 'a failover leaves a difference in auto_increment values'],
     causes: [new RegExp(`(?:BEGIN |')${numbering.source}`)],
     mayEscapeStock: true,
   },
@@ -79,6 +80,15 @@ const repairs: readonly Repair[] = [
   {
     kinds: [1032, 1242, 1452].map(stopKind),
     causes: [/retried with .*children follow the changed keys/],
+  },
+  // A function that runs for each row can update more than 100 rows of a keyless table at once.
+  {
+    kinds: [stopKind(1032)],
+    causes: [
+      /^CREATE FUNCTION .*UPDATE (\w+) x .*JOIN \1 y/,
+      /WHERE f\(\)/,
+      /retried with rows in the order of the primary$/,
+    ],
   },
   // The log has neither the values of a functional index nor always the time zone that gave them.
   { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },

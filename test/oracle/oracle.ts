@@ -106,8 +106,9 @@ function verdictOf(expected: StockRun, actual: ClusterRun): Verdict {
   const { statements, stockFind } = expected;
   const { finds, isFullyCompared } = compareAnswers(expected, answers);
   if (isFullyCompared && contents !== null) finds.push(...compareContents(expected, contents));
-  const documented = documentedRepairs(statements, incidents, stockFind !== null);
-  finds.push(...actual.finds, ...incidents.filter((find) => !documented.includes(find)));
+  const seen = [...actual.finds, ...incidents];
+  const documented = documentedRepairs(statements, seen, stockFind !== null);
+  finds.push(...seen.filter((find) => !documented.includes(find)));
   return {
     statements,
     answers,
