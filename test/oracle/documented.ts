@@ -85,7 +85,7 @@ const repairs: readonly Repair[] = [
   {
     kinds: [stopKind(1032)],
     causes: [
-      /^CREATE FUNCTION .*UPDATE (\w+) x .*JOIN \1 y/,
+      /^CREATE FUNCTION .*UPDATE (?:IGNORE )?(\w+) x .*JOIN \1 y/,
       /WHERE f\(\)/,
       /retried with rows in the order of the primary$/,
     ],
