@@ -36,6 +36,9 @@ import { ServerWatch } from './server-watch.ts';
 
 export type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 
+/** Runs in a switchover once nothing can commit. If it rejects, the server takes writes again. */
+type Confirm = (signal: AbortSignal) => Promise<void>;
+
 /** A server that is shutting down is killed after this long without progress. */
 const stopStallMs = scaledDeadline(60_000);
 /** When all nodes stop together, the followers get this long to withdraw before the leader does. */
@@ -66,7 +69,7 @@ export class Bridge {
   readonly #candidacy: Candidacy;
   #ticks: ScheduledTask | null = null;
   readonly #leadership: LeadershipFeed;
-  #transfer: PromiseWithResolvers<TransferOutcome> | null = null;
+  #transfer: (PromiseWithResolvers<TransferOutcome> & { confirm?: Confirm }) | null = null;
   #reason = 'just started';
   #sinceMs: number;
   readonly #failures: FailureRecord;
@@ -262,10 +265,10 @@ export class Bridge {
    * Starts a switchover, unless one is in progress. If it succeeds, this settles when the server
    * follows its successor, so that the caller's next steps do not prolong the pause. Never rejects.
    */
-  async transfer(target: string | null): Promise<TransferOutcome> {
+  async transfer(target: string | null, confirm?: Confirm): Promise<TransferOutcome> {
     if (this.#transfer !== null) return { outcome: 'refused', reason: 'a transfer is under way' };
     const transfer = Promise.withResolvers<TransferOutcome>();
-    this.#transfer = transfer;
+    this.#transfer = { ...transfer, ...(confirm && { confirm }) };
     this.#feed({
       kind: 'transfer-requested',
       target,
@@ -431,6 +434,7 @@ export class Bridge {
     };
     // Start the task in a later microtask, so that the remaining effects of this step run first.
     Promise.resolve()
+      .then(() => task.kind === 'transfer-leadership' && this.#transfer?.confirm?.(cancel.signal))
       .then(() =>
         task.kind === 'rebuild'
           ? this.#rebuild(cancel.signal)
