@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { assert } from '../../base/assert.ts';
@@ -122,18 +122,128 @@ test.each(['BINLOG-DUMP-NON-GTIDS', 'BINLOG-DUMP-GTIDS'])(
   },
 );
 
-test('mysqlbinlog with a file position gets an error that names the alternative', async () => {
+/** Each event that mysqlbinlog has printed, with its offset and the end that its header states. */
+function printedEvents(text: string): { at: number; end: number; kind: string }[] {
+  const pattern = /^# at (\d+)\n#\d.* end_log_pos (\d+) CRC32 \w+ \t(\w+)/gm;
+  return [...text.matchAll(pattern)]
+    .map(([, at, end, kind = '']) => ({ at: Number(at), end: Number(end), kind }))
+    .filter(({ kind }) => kind !== 'Start' && kind !== 'Rotate');
+}
+
+/** A log of two primaries, with a rewritten statement and an event that spans log entries. */
+async function appendMixedLog(source: TestSource, first: TestMySql): Promise<void> {
+  await using second = await startPrimary(2);
+  for (const primary of [first, second]) {
+    const writer = await primary.connect();
+    await writer.query(`CREATE DATABASE app; CREATE TABLE app.t (id INT PRIMARY KEY, v LONGBLOB);
+      CREATE USER u; GRANT SELECT ON app.* TO u; REVOKE SELECT ON app.* FROM u;
+      INSERT INTO app.t VALUES (1, 'small'); INSERT INTO app.t VALUES (2, REPEAT('b', 3000000));
+      FLUSH BINARY LOGS; INSERT INTO app.t VALUES (3, 'small')`);
+    if (primary === second) await writer.query("ALTER TABLE app.t COMMENT 'the end'");
+    await source.append(primary);
+  }
+}
+
+const quiet = ['--verify-binlog-checksum', '--base64-output=decode-rows'];
+
+test('the positions that mysqlbinlog prints select exactly what they name', async () => {
   await using primary = await startPrimary(1);
   await using source = await startSource(primary);
-  const mysqlbinlog = primary.installation.mysqlbinlogCommand;
+  await appendMixedLog(source, primary);
+  const { mysqlbinlogCommand } = primary.installation;
 
-  const reading = runClient(mysqlbinlog, source, [
-    '--read-from-remote-server',
+  for (const how of [
+    ['--read-from-remote-server', 'binlog.000001'],
+    ['--read-from-remote-server', '--to-last-log', 'binraft.000000000004'],
+    ['--read-from-remote-server', '--connection-server-id=7', 'binraft.000000000001'],
+    ['--read-from-remote-source=BINLOG-DUMP-GTIDS', 'binraft.000000000001'],
+  ]) {
+    const read = (...options: string[]) =>
+      runClient(mysqlbinlogCommand, source, [...quiet, ...options, ...how]);
+    const text = await read();
+    const all = printedEvents(text);
+
+    expect(text).toContain('the end');
+    expect(all.slice(1).map(({ at }) => at)).toEqual(all.slice(0, -1).map(({ end }) => end));
+    const commits = all.filter(({ kind }) => kind === 'Xid');
+    for (const [first, last] of [commits.slice(0, 2), commits.slice(2, 5).toSpliced(1, 1)]) {
+      const [start = 0, stop = 0] = [first?.end, last?.end];
+      const part = await read(`--start-position=${start}`, `--stop-position=${stop}`);
+      expect(printedEvents(part)).toEqual(all.filter(({ at }) => at >= start && at < stop));
+      await expect(read(`--start-position=${start + 1}`)).rejects.toThrow('no event at position');
+    }
+  }
+});
+
+test.each([
+  { how: ['--read-from-remote-server'], fileCount: 1 },
+  { how: ['--read-from-remote-server', '--stop-never'], fileCount: 4 },
+  { how: ['--read-from-remote-source=BINLOG-DUMP-GTIDS', '--stop-never'], fileCount: 4 },
+])(
+  'in the files that mysqlbinlog saves with $how, positions are offsets',
+  async ({ how, fileCount }) => {
+    await using primary = await startPrimary(1);
+    await using source = await startSource(primary);
+    using archive = temporaryDirectory();
+    await appendMixedLog(source, primary);
+    const { mysqlbinlogCommand } = primary.installation;
+    const [reader = '', ...words] = mysqlbinlogCommand ?? [];
+    const print = async (file: string, ...range: string[]) =>
+      printedEvents(
+        (await run(reader, [...words, '--no-defaults', ...quiet, ...range, file])).stdout,
+      );
+    const files = async () =>
+      (await readdir(archive.path)).toSorted().map((name) => join(archive.path, name));
+
+    const stop = new AbortController();
+    const options = [...how, '--raw', `--result-file=${archive.path}/`, 'binraft.000000000001'];
+    const saving = Promise.allSettled([
+      runClient(mysqlbinlogCommand, source, options, stop.signal),
+    ]);
+    await until(async () => {
+      const last = (await files()).at(-1);
+      return last !== undefined && (await readFile(last)).includes('the end');
+    });
+    stop.abort();
+    await saving;
+
+    expect(await files()).toHaveLength(fileCount);
+    for (const file of await files()) {
+      const all = await print(file);
+      const { size } = await stat(file);
+      expect(all.map((event) => event.end)).toEqual([...all.slice(1).map(({ at }) => at), size]);
+      const end = all.find(({ kind }) => kind === 'Xid')?.end ?? 0;
+      expect(await print(file, `--stop-position=${end}`)).toEqual(all.filter(({ at }) => at < end));
+      const after = all.filter(({ at }) => at >= end);
+      expect(await print(file, `--start-position=${end}`)).toEqual(after);
+      // The node reads a position of a saved file in the same way.
+      const remote = [
+        '--read-from-remote-server',
+        `--start-position=${end}`,
+        `--stop-position=${size}`,
+      ];
+      const again = await runClient(mysqlbinlogCommand, source, [
+        ...quiet,
+        ...remote,
+        basename(file),
+      ]);
+      expect(printedEvents(again)).toEqual(after);
+    }
+  },
+);
+
+test('mysqlbinlog cannot start at a position of a dump from which the node leaves out GTIDs', async () => {
+  await using primary = await startPrimary(1);
+  await using source = await startSource(primary);
+
+  const reading = runClient(primary.installation.mysqlbinlogCommand, source, [
+    '--read-from-remote-source=BINLOG-DUMP-GTIDS',
+    '--exclude-gtids=aaaaaaaa-0000-0000-0000-000000000001:1',
     '--start-position=157',
     'binlog.000001',
   ]);
 
-  await expect(reading).rejects.toThrow('BINLOG-DUMP-GTIDS');
+  await expect(reading).rejects.toThrow('--read-from-remote-server');
 });
 
 test('the mysql client can inspect the binlog port, and gets a clear error for other queries', async () => {

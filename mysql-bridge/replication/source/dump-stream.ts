@@ -20,9 +20,16 @@ import { ConsumerPosition } from './consumer-position.ts';
 import { type DumpTimeline, readLogicalClock } from './dump-timeline.ts';
 import type { EventFeed, FeedOutput, OpenFeed } from './event-feed.ts';
 import { EventPackets } from './event-packets.ts';
-import { indexAfter } from './find-position.ts';
-import { fileAt, type LogFilePosition, startOfLog } from './log-file-position.ts';
-import { fatalDumpError, retryableDumpError, sameServerId } from './source-error.ts';
+import { findPosition } from './find-position.ts';
+import { type LogFilePosition, startOfLog } from './log-file-position.ts';
+import {
+  fatalDumpError,
+  filePurged,
+  retryableDumpError,
+  sameServerId,
+  transactionsPurged,
+  unknownPosition,
+} from './source-error.ts';
 import type { DumpRequest } from './source-session.ts';
 
 /** What a dump needs to know of the ledger. */
@@ -250,33 +257,26 @@ export class DumpStream {
       this.#nextIndex = await ledger.firstIndexToSend(executed);
     } catch (thrown) {
       if (codeOf(thrown) !== 'LOG_STORE_COMPACTED') throw thrown;
-      return purged(log.status.firstIndex);
+      return transactionsPurged(log.status.firstIndex);
     }
     const { firstIndex } = log.status;
-    // `mysqlbinlog` asks for a file, and gets what is left of it.
-    if (this.#isOneShot && executed.isEmpty && this.#options.request.file !== '')
-      this.#nextIndex = firstIndex;
-    return this.#nextIndex < firstIndex ? purged(firstIndex) : null;
+    return this.#nextIndex < firstIndex ? transactionsPurged(firstIndex) : null;
   }
 
   /** Like `#seek`, for a client that uses file and position instead of GTIDs. */
   async #seekPosition(asked: LogFilePosition): Promise<ErrPacket | null> {
-    const { ledger, log, signal } = this.#options;
+    const { ledger, log, timeline, adapt, signal } = this.#options;
     if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
     const { firstIndex } = log.status;
     const position = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
-    if (position.index < firstIndex) return purged(firstIndex);
-    const known = ledger.ledgerIndex;
-    const index =
-      position.index > known + 1 ? null : await indexAfter(position, log, { last: known, signal });
-    if (index !== null) {
-      this.#nextIndex = index;
-      return null;
-    }
-    // The client may have got the position from a node that is ahead.
-    return retryableDumpError(
-      `This node does not know ${fileAt(position.index)} up to position ${position.offset}; try again`,
-    );
+    if (position.index < firstIndex) return filePurged(firstIndex);
+    const { countedFrom } = timeline;
+    const search = { log, last: ledger.ledgerIndex, adapt, countedFrom, signal };
+    const found = position.index > search.last + 1 ? null : await findPosition(position, search);
+    if (found === null) return unknownPosition(position);
+    this.#nextIndex = found.nextIndex;
+    timeline.startAt({ ...position, transactionOffset: found.transactionOffset });
+    return null;
   }
 
   /**
@@ -307,7 +307,7 @@ export class DumpStream {
       if (finalIndex === 'unfinished') return false;
       if (finalIndex === 'abandoned') return true;
       if (this.#isLeftOut(logged, executed)) return true;
-      if (!this.#beginTransaction(logged, entry.index, finalIndex)) return false;
+      if (!this.#beginTransaction({ logged, sent: payload }, entry.index, finalIndex)) return false;
     }
     await this.#sendEvents(payload, entry.index);
     if (entry.index === this.#sendingUntil) {
@@ -318,13 +318,20 @@ export class DumpStream {
   }
 
   /** False if the transaction is refused, which ends the dump. */
-  #beginTransaction(first: EntryPayload, firstIndex: LogIndex, finalIndex: LogIndex): boolean {
-    const clock = readLogicalClock(first);
+  #beginTransaction(
+    first: { readonly logged: EntryPayload; readonly sent: EntryPayload },
+    firstIndex: LogIndex,
+    finalIndex: LogIndex,
+  ): boolean {
+    const { timeline } = this.#options;
+    const clock = readLogicalClock(first.logged);
     if (wouldSkip(this.#options, clock.serverId)) {
       this.end(sameServerId(clock.serverId));
       return false;
     }
-    for (const event of this.#options.timeline.before(firstIndex, clock)) this.#add(event);
+    for (const event of timeline.before(firstIndex, clock)) this.#add(event);
+    const bytes = Number(first.sent.transactionBytes);
+    this.#events.place(timeline.placementOf(clock, bytes), bytes);
     this.#sendingUntil = finalIndex;
     this.#position?.begin(firstIndex);
     return true;
@@ -504,12 +511,6 @@ function decodeExcluded({
     if (thrown instanceof BinlogError) return null;
     throw thrown;
   }
-}
-
-function purged(firstIndex: LogIndex): ErrPacket {
-  return fatalDumpError(
-    `Cannot replicate because this source has purged transactions that the replica needs: its log begins at ${firstIndex}. Begin the replica from a dump`,
-  );
 }
 
 function shortened(text: string): string {

@@ -15,7 +15,8 @@ import {
 } from '../../formats/binlog/event-header.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
 import { firstBinlogOffset } from '../../formats/protocol/commands.ts';
-import { fileAt } from './log-file-position.ts';
+import type { Placement } from './event-placer.ts';
+import { fileAt, type LogFilePosition } from './log-file-position.ts';
 
 /**
  * The fields of a GTID event that decide whether a transaction may follow another in one file, and
@@ -27,7 +28,7 @@ export interface LogicalClock {
   readonly sequenceNumber: bigint;
   /** Seconds since 1970. */
   readonly timestamp: number;
-  /** Where the transaction begins and ends in that server's binlog file. */
+  /** Where the transaction begins in that server's binlog file, and that plus its logged size. */
   readonly offset: number;
   readonly end: number;
 }
@@ -42,7 +43,7 @@ export function readLogicalClock({
     const { header, body } = decodeEvent(events.subarray(0, eventSize));
     if (body.kind === 'gtid') {
       const { serverId, timestamp } = header;
-      const offset = header.logPos - eventSize;
+      const offset = Math.max(header.logPos - eventSize, firstBinlogOffset);
       const end = offset + Number(transactionBytes);
       return { serverId, timestamp, sequenceNumber: body.sequenceNumber, offset, end };
     }
@@ -78,11 +79,14 @@ export interface DumpTimelineOptions {
   readonly isByPosition?: boolean;
   /** The client is a MySQL replica, whose last dump may have ended inside a transaction. */
   readonly isReplica?: boolean;
-  /**
-   * `mysqlbinlog` resets `gtid_next` only at a FORMAT_DESCRIPTION that has a position. Without
-   * that reset, its output cannot be replayed beyond the first file.
-   */
+  /** The client saves the files or counts their bytes, so each event must state its true end. */
   readonly isMysqlbinlog?: boolean;
+}
+
+/** The position at which a dump begins. */
+export interface DumpStart extends LogFilePosition {
+  /** The offset of the first transaction, which is lower if the position lies inside it. */
+  readonly transactionOffset: number;
 }
 
 interface HeadOfFile {
@@ -110,8 +114,8 @@ export const fileBytesMax: number = 1024 * 1024 * 1024;
  * event. A heartbeat with a lower position is an error, and a higher one makes the replica write a
  * filler to its relay log.
  *
- * `mysqlbinlog` asks for one file, and stops or overwrites its output where another begins. It
- * applies nothing, so it gets the whole log as that one file.
+ * Unless it follows the log, `mysqlbinlog` stops where another file than the one it asked for
+ * begins. It applies nothing, so it gets the rest of the log as that one file.
  */
 export class DumpTimeline {
   readonly #serverId: number;
@@ -121,6 +125,7 @@ export class DumpTimeline {
   readonly #isByPosition: boolean;
   readonly #isReplica: boolean;
   readonly #isMysqlbinlog: boolean;
+  #start: DumpStart | null = null;
   #file = '';
   #offset = 0n;
   #clock: LogicalClock | null = null;
@@ -144,6 +149,16 @@ export class DumpTimeline {
     return { file: this.#file, offset: this.#offset };
   }
 
+  /** The offset of a file's first transaction, if positions are counted from the file's start. */
+  get countedFrom(): number | null {
+    return this.#isByPosition ? null : firstBinlogOffset + this.#formatDescription.length;
+  }
+
+  /** Makes the first file continue at a counted position. */
+  startAt(start: DumpStart): void {
+    if (!this.#isByPosition) this.#start = start;
+  }
+
   /**
    * Returns the events that begin a file. The file is named after its first log index, and dated by
    * its first transaction if that is known.
@@ -157,16 +172,20 @@ export class DumpTimeline {
 
   #headOf(index: number, first: LogicalClock | null): readonly Uint8Array[] {
     const isChecked = this.isBegun || this.#isFirstRotateChecked;
-    this.#file = this.#onlyFile ?? fileAt(index);
-    this.#offset = BigInt((this.#isByPosition ? first?.offset : undefined) ?? firstBinlogOffset);
+    if (this.isBegun) this.#start = null;
+    const start = this.#start;
+    const offset = (this.#isByPosition ? first : start)?.offset ?? firstBinlogOffset;
+    this.#file = this.#onlyFile ?? fileAt(start?.index ?? index);
+    this.#offset = BigInt(offset);
     this.#clock = null;
     const rotate = buildArtificialRotate(this.position, this.#serverId);
     const formatDescription = atHeadOfFile(this.#formatDescription, {
       serverId: this.#serverId,
       timestamp: first?.timestamp ?? null,
-      isPlaced: !this.#isByPosition || this.#isMysqlbinlog,
+      isPlaced: !this.#isByPosition && offset === firstBinlogOffset,
     });
-    this.sent(formatDescription.length);
+    if (start === null) this.sent(formatDescription.length);
+    else this.#offset = BigInt(start.transactionOffset);
     return [isChecked ? rotate : withoutChecksum(rotate), formatDescription];
   }
 
@@ -184,6 +203,17 @@ export class DumpTimeline {
     this.#clock = clock;
     if (this.#isByPosition) this.#offset = BigInt(clock.end);
     return events;
+  }
+
+  /**
+   * Where the transaction lies for which `before` was just called; null if the client does not use
+   * positions. `bytes` is its size as it is sent.
+   */
+  placementOf(clock: LogicalClock, bytes: number): Placement | null {
+    if (this.#isByPosition) return { offset: clock.offset, end: clock.end, from: 0, wraps: true };
+    if (!this.#isMysqlbinlog) return null;
+    const offset = Number(this.#offset);
+    return { offset, end: offset + bytes, from: this.#start?.offset ?? 0, wraps: false };
   }
 
   /** Advances the logical clock past a transaction that the replica already has. */
@@ -210,7 +240,8 @@ export class DumpTimeline {
 
 /**
  * Gives the event the end position that it has at the head of a file. MySQL versions differ in
- * whether a replica counts an event without a position, so the two sides could disagree.
+ * whether a replica counts an event without a position, so the two sides could disagree. And
+ * `mysqlbinlog` resets `gtid_next` only at one that has a position.
  *
  * It also gets the id of this source, because it was taken from the server that the node feeds.
  * Only an event with a position and another server's id makes an applier roll back the transaction

@@ -3,16 +3,18 @@ import type { EntryPayload } from '../../formats/binlog/entry-payload.ts';
 import { PayloadReader } from '../../formats/binlog/payload-reader.ts';
 import { ResponseHeader } from '../../formats/protocol/constants.ts';
 import type { PacketWriter } from '../../formats/protocol/packet-writer.ts';
+import { EventPlacer, type Placement } from './event-placer.ts';
 
 const okByte = Uint8Array.of(ResponseHeader.ok);
 
 /**
  * Encodes events as the packets of a dump: a zero byte, and then one event. Payload bytes pass
- * through as views, so memory does not grow with the size of events or transactions (H19).
+ * through slice by slice, so memory does not grow with the size of events or transactions (H19).
  */
 export class EventPackets {
   readonly #writer: PacketWriter;
   readonly #reader = new PayloadReader();
+  #placer: EventPlacer | null = null;
 
   constructor(writer: PacketWriter) {
     this.#writer = writer;
@@ -28,14 +30,21 @@ export class EventPackets {
     return [...this.begin(event.length), ...this.#writer.part(event)];
   }
 
+  /** Says where the next transaction lies. With null, its events keep the positions they have. */
+  place(placement: Placement | null, transactionBytes: number): void {
+    this.#placer = placement && new EventPlacer(placement, transactionBytes);
+  }
+
   /**
    * The events of the next payload of a transaction. Throws `BinlogError` when it does not follow
    * the one before.
    */
   payload(payload: EntryPayload): Uint8Array[] {
     const parts: Uint8Array[] = [];
-    for (const { header, bytes, isFirst } of this.#reader.read(payload)) {
-      if (isFirst) parts.push(...this.begin(header.eventSize));
+    for (const slice of this.#reader.read(payload)) {
+      const bytes = this.#placer === null ? slice.bytes : this.#placer.place(slice);
+      if (bytes === null) continue;
+      if (slice.isFirst) parts.push(...this.begin(slice.header.eventSize));
       parts.push(...this.#writer.part(bytes));
     }
     return parts;

@@ -3,8 +3,8 @@ import { firstBinlogOffset } from '../../formats/protocol/commands.ts';
 
 /**
  * A file and position in the log, for clients that do not use GTIDs. The file is named after a log
- * index. The offset is the one in the events, from the binlog of the server that wrote them. So a
- * position means the same on every node.
+ * index. For `mysqlbinlog`, the offset is counted from there. For other clients it is that in the
+ * binlog of the server that wrote the transaction. Either means the same on every node.
  */
 export interface LogFilePosition {
   /** The log index at which the file begins, which is at a transaction boundary. */

@@ -2,6 +2,7 @@ import { cutText } from '../../../base/cut-text.ts';
 import type { ConsumerRefusal } from '../../consumers/consumer-access.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
 import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
+import { fileAt, type LogFilePosition } from './log-file-position.ts';
 
 // The errors of the binlog port. They have MySQL's numbers, because a replica stops permanently at
 // 1236 and reconnects after any other (`rpl_replica.cc`, `handle_slave_io`).
@@ -93,4 +94,24 @@ export function sameServerId(serverId: number): ErrPacket {
 /** The replica tries again by itself. */
 export function retryableDumpError(message: string): ErrPacket {
   return { number: ErrorNumber.serverShutdown, sqlState: '08S01', message };
+}
+
+export function transactionsPurged(firstIndex: number): ErrPacket {
+  return fatalDumpError(
+    `Cannot replicate because this source has purged transactions that the replica needs: its log begins at ${firstIndex}. Begin the replica from a dump`,
+  );
+}
+
+/** What is left of a file is not served under its name, because all its positions would change. */
+export function filePurged(firstIndex: number): ErrPacket {
+  return fatalDumpError(
+    `This source has purged transactions of this file. Its log now begins with the file ${fileAt(firstIndex)}`,
+  );
+}
+
+/** The client may have got the position from a node that is ahead. */
+export function unknownPosition({ index, offset }: LogFilePosition): ErrPacket {
+  return retryableDumpError(
+    `This node knows no event at position ${offset} of ${fileAt(index)}; check the position, or try again`,
+  );
 }

@@ -429,8 +429,8 @@ export class SourceServer implements AsyncDisposable {
     const ledger = isOwn ? ownFeed.ledger : this.#options.ledger;
     const formatDescription = this.#options.formatDescription();
     if (formatDescription === null) return null;
-    const isWhole = isOneShot(request) && request.position === null;
-    const isByGtids = request.position === null && !isWhole;
+    const { isMysqlbinlog = false } = request;
+    const isByGtids = request.position === null && !isOneShot(request);
     const isReplica = isByGtids && request.replicaUuid !== null && request.consumer === undefined;
     return new DumpStream({
       ...parts,
@@ -440,10 +440,10 @@ export class SourceServer implements AsyncDisposable {
       timeline: new DumpTimeline({
         serverId,
         formatDescription,
-        onlyFile: isWhole && request.file !== '' ? request.file : null,
-        isByPosition: request.position !== null,
+        onlyFile: isMysqlbinlog && isOneShot(request) && request.file !== '' ? request.file : null,
+        isByPosition: request.position !== null && !isMysqlbinlog,
         isReplica,
-        isMysqlbinlog: request.program === 'mysqlbinlog',
+        isMysqlbinlog,
         isFirstRotateChecked: request.wantsChecksums,
       }),
       adapt: (payload) =>

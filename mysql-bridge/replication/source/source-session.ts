@@ -7,12 +7,8 @@ import {
 import { writeAuthMoreData } from '../../formats/protocol/auth-packets.ts';
 import { integerColumn, textColumn } from '../../formats/protocol/column-definition.ts';
 import {
-  type BinlogDump,
   type BinlogDumpGtid,
   type Command,
-  firstBinlogOffset,
-  isMysqlbinlog,
-  isOneShot,
   readCommand,
   writeCommand,
 } from '../../formats/protocol/commands.ts';
@@ -30,9 +26,10 @@ import type { Packet } from '../../formats/protocol/packet-framer.ts';
 import { writeTextResultSet } from '../../formats/protocol/result-set.ts';
 import type { SessionChoices } from '../../server/client/log-in.ts';
 import { isConsumerName } from './consumer-position.ts';
-import { indexOfFile, type LogFilePosition, startOfLog } from './log-file-position.ts';
+import { type DumpCommand, originOf } from './dump-origin.ts';
+import type { LogFilePosition } from './log-file-position.ts';
 import { routeOf } from './query-route.ts';
-import { fatalDumpError, malformedPacket, unknownCommand } from './source-error.ts';
+import { malformedPacket, unknownCommand } from './source-error.ts';
 import {
   type SentPassword,
   type SourceAccount,
@@ -56,6 +53,8 @@ export interface SourceSessionOptions extends SourceLoginOptions {
 export interface DumpRequest extends BinlogDumpGtid {
   /** The start position of a client that does not use GTIDs. */
   readonly position: LogFilePosition | null;
+  /** See `RequestedStart`. */
+  readonly isMysqlbinlog?: boolean;
   /** The sequence id of the first response packet. */
   readonly sequence: number;
   /** 0 disables heartbeats. */
@@ -274,15 +273,8 @@ export class SourceSession {
       case 'query':
         return [send(sequence + 1, ...this.#answer(command.sql, capabilities, user))];
       case 'binlog-dump-gtid':
-        return this.#startDump(command, null, sequence + 1);
-      case 'binlog-dump': {
-        const position = positionOf(command);
-        if (position === undefined) return [send(sequence + 1, writeErr(positionDumpRefused))];
-        const { flags, serverId, file, offset } = command;
-        const exclude = new GtidSet().encode();
-        const request = { flags, serverId, file, offset: BigInt(offset), exclude };
-        return this.#startDump(request, position, sequence + 1);
-      }
+      case 'binlog-dump':
+        return this.#startDump(command, sequence + 1);
       case 'statistics':
         return [send(sequence + 1, writeErr(unknownCommand(CommandCode.statistics)))];
       case 'other':
@@ -352,27 +344,28 @@ export class SourceSession {
     }
   }
 
-  #startDump(
-    { flags, serverId, file, offset, exclude }: BinlogDumpGtid,
-    position: LogFilePosition | null,
-    sequence: number,
-  ): readonly SourceEffect[] {
+  #startDump(command: DumpCommand, sequence: number): readonly SourceEffect[] {
     assert(this.#state.kind === 'ready', 'only a session that is logged in may dump');
+    const program = new Map(this.#login.response.attributes).get('program_name');
+    const origin = originOf(command, program);
+    if (origin.kind === 'refused') return [send(sequence, writeErr(origin.err))];
     this.#state = { kind: 'dumping' };
+    const { flags, serverId, file, offset } = command;
     const request: DumpRequest = {
       flags,
       serverId,
       file,
-      offset,
+      offset: BigInt(offset),
       // Copy the bytes, which are a view on the socket's chunk.
-      exclude: new Uint8Array(exclude),
-      position,
+      exclude: 'exclude' in command ? new Uint8Array(command.exclude) : new GtidSet().encode(),
+      position: origin.position,
+      isMysqlbinlog: origin.isMysqlbinlog,
       sequence,
       heartbeatPeriodNs: this.#heartbeatPeriodNs(),
       replicaUuid: this.#variable('replica_uuid', 'slave_uuid'),
       wantsChecksums: this.#variable('source_binlog_checksum', 'master_binlog_checksum') !== 'NONE',
       consumer: this.#consumer,
-      program: new Map(this.#login.response.attributes).get('program_name'),
+      program,
     };
     return [{ kind: 'start-dump', request }];
   }
@@ -393,27 +386,9 @@ export class SourceSession {
   }
 }
 
-const positionDumpRefused = fatalDumpError(
-  'Could not find this file and position. SHOW BINARY LOGS names the files at the start and the end of the log. ' +
-    'It is better to use GTIDs: SOURCE_AUTO_POSITION=1, or with mysqlbinlog --read-from-remote-source=BINLOG-DUMP-GTIDS and --exclude-gtids',
-);
-
 /** Some clients end the name of a file with zeros, as C does. */
 function withPlainFile(command: Command): Command {
   return 'file' in command ? { ...command, file: command.file.replace(/\0.*$/s, '') } : command;
-}
-
-/**
- * Returns the requested start position: null for the whole log, and undefined if it is not valid
- * here. A one-shot dump of the whole log may use any file name.
- */
-function positionOf(command: BinlogDump): LogFilePosition | null | undefined {
-  const { file, offset } = command;
-  const index = isMysqlbinlog(command) ? null : indexOfFile(file);
-  if (index !== null) return { index, offset };
-  if (offset !== firstBinlogOffset) return undefined;
-  if (file === '') return startOfLog;
-  return isOneShot(command) ? null : undefined;
 }
 
 function send(sequence: number, ...payloads: readonly Uint8Array[]): SourceEffect {

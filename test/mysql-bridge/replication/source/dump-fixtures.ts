@@ -234,7 +234,8 @@ export function startDump(options: {
     timeline: new DumpTimeline({
       serverId: sourceServerId,
       formatDescription,
-      isByPosition: request.position !== null,
+      isByPosition: request.position !== null && request.isMysqlbinlog !== true,
+      isMysqlbinlog: request.isMysqlbinlog ?? false,
       ...options.timeline,
     }),
     request,

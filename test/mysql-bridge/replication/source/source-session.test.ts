@@ -169,6 +169,7 @@ test('a replica gets answers to its queries, and then its dump', () => {
         position: null,
         sequence: 1,
         heartbeatPeriodNs: 2_000_000_000n,
+        isMysqlbinlog: false,
         replicaUuid: 'uuid-of-replica',
         wantsChecksums: true,
       },
@@ -195,8 +196,9 @@ test('a one-shot dump of a whole file, as mysqlbinlog requests it, covers the wh
     kind: 'start-dump',
     request: { file: 'f', exclude: new Uint8Array(8), wantsChecksums: false },
   });
-  const partly: Command = { ...whole, offset: 157 };
-  expect(summary(ask(loggedIn(), partly))).toEqual(['1 err 1236']);
+  expect(ask(loggedIn(), { ...whole, offset: 157 })).toMatchObject([
+    { request: { position: { index: 1, offset: 157 }, isMysqlbinlog: true } },
+  ]);
 });
 
 test.each([
