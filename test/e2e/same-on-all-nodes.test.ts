@@ -284,7 +284,7 @@ const rows: readonly Row[] = [
     name: 'permanent tables of other engines',
     sql: [
       'CREATE TABLE t (v INT) ENGINE = MEMORY',
-      'CREATE TABLE u (g INT, id INT AUTO_INCREMENT, KEY (g, id)) ENGINE = MyISAM ROW_FORMAT = FIXED',
+      'CREATE TABLE u (g INT, id INT AUTO_INCREMENT, KEY (id, g)) ENGINE = MyISAM ROW_FORMAT = FIXED',
       'INSERT INTO t VALUES (2), (1)',
       'ALTER TABLE t ADD id SERIAL, ENGINE = MyISAM',
       "SET sql_mode = '', @sql = 'CREATE TABLE dynamic (v INT) ENGINE = MyISAM'",

@@ -50,8 +50,12 @@ test.for([
   ['(a INT, KEY (a) USING HASH) ENGINE=HEAP', '(a INT, KEY (a))'],
   ['ENGINE=CSV SELECT engine myisam FROM (SELECT 1 engine) d', '(myisam INT NOT NULL DEFAULT 0)'],
   [
-    '(g INT, `Id` INT AUTO_INCREMENT, PRIMARY KEY (g, id)) ENGINE=MyISAM',
-    '(g INT, Id INT AUTO_INCREMENT, PRIMARY KEY (g, id), KEY (id))',
+    '(g INT, `Ïd` INT AUTO_INCREMENT, PRIMARY KEY (g, Ïd), KEY (ïD)) ENGINE=MyISAM',
+    '(g INT, Ïd INT AUTO_INCREMENT, PRIMARY KEY (g, Ïd), KEY (Ïd))',
+  ],
+  [
+    '(g INT, id SERIAL, PRIMARY KEY (g, id)) ENGINE=MyISAM',
+    '(g INT, id SERIAL, PRIMARY KEY (g, id))',
   ],
   [
     `(a INT REFERENCES x (a), b INT, FOREIGN KEY (a) REFERENCES x (a) ON DELETE CASCADE,
@@ -85,6 +89,45 @@ test.for([
 ])('command %# gives an InnoDB table', async (sql) => {
   await session.query(sql);
   expect(await definition()).toContain('ENGINE=InnoDB');
+});
+
+const grouped = '(y INT, id INT AUTO_INCREMENT, PRIMARY KEY (y, id))';
+
+test.for([
+  `CREATE TABLE t ${grouped} ENGINE=MyISAM`,
+  `CREATE TEMPORARY TABLE t ${grouped} ENGINE=MyISAM`,
+  'CREATE TABLE t (y INT, `Ïd` INT AUTO_INCREMENT, CONSTRAINT u UNIQUE (y, ïD)) ENGINE `myisam`',
+  `SET sql_mode = 'ANSI'; CREATE TABLE t (y INT, "ID" INT AUTO_INCREMENT, KEY (y, id)) ENGINE=MyISAM`,
+  `PREPARE s FROM 'CREATE TABLE t ${grouped} ENGINE=MyISAM'`,
+  `SET sql_mode = '', @s = 'CREATE TABLE t ${grouped} ENGINE=MyISAM'; PREPARE s FROM @s`,
+  `CREATE PROCEDURE p() BEGIN DO 0; CREATE TABLE t ${grouped} ENGINE=MyISAM; END`,
+  `DO '${'x'.repeat(500_000)}'; CREATE TABLE t ${grouped} ENGINE=MyISAM`,
+  'ALTER TABLE t ADD id INT AUTO_INCREMENT, ADD PRIMARY KEY (y, id), ENGINE=MyISAM',
+  'ALTER TABLE t ENGINE=MyISAM, ADD COLUMN (id INT AUTO_INCREMENT, KEY (y, id))',
+])('command %# would number each group of rows, and is refused with the remedy', async (sql) => {
+  await expect(session.query(sql)).rejects.toThrow(
+    /^PROXY_STATEMENT_REFUSED: an AUTO_INCREMENT column .* add a key that begins with the column/,
+  );
+});
+
+test.for([
+  `SET default_storage_engine = MyISAM; CREATE TABLE t ${grouped}`,
+  `SET sql_mode = '', @e = 'MyISAM'; SET @s = CONCAT('CREATE TABLE t ${grouped} ENGINE=', @e);
+   PREPARE s FROM @s; EXECUTE s`,
+  `CREATE TABLE t (y INT, id INT, PRIMARY KEY (y, id)) ENGINE=MyISAM;
+   ALTER TABLE t MODIFY id INT AUTO_INCREMENT, ENGINE=MyISAM`,
+])('where the proxy cannot see such a key, InnoDB refuses it: %#', async (sql) => {
+  await expect(session.query(sql)).rejects.toMatchObject({ errno: 1075 });
+});
+
+test('a foreign key that is added together with another engine deletes no rows', async () => {
+  await session.query(`CREATE TABLE p (id INT PRIMARY KEY); CREATE TABLE t (a INT, b INT);
+    INSERT INTO p VALUES (1); INSERT INTO t VALUES (1, 1)`);
+  const cascade = 'REFERENCES p (id) ON DELETE CASCADE';
+  await session.query(`ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (a) ${cascade}, ENGINE=MyISAM,
+    ADD c INT DEFAULT 1 ${cascade}, ADD FOREIGN KEY (b) ${cascade}; DELETE FROM p`);
+  expect(await rowsOf('SELECT * FROM t')).toEqual([{ a: 1, b: 1, c: 1 }]);
+  expect(await definition()).toMatch(/KEY `f` \(`a`\),\s+KEY `b` \(`b`\)\s+\)/);
 });
 
 test('a conversion keeps the count of rows, errors, and columns that are named engine', async () => {

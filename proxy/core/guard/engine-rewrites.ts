@@ -1,5 +1,7 @@
-import { latin1 } from '../../../base/bytes.ts';
+import { fromUtf8, latin1 } from '../../../base/bytes.ts';
+import { groupedNumbersRemedy } from '../../../mysql-bridge/formats/sql/grouped-numbers.ts';
 import { SqlLexer, type SqlToken } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { type Refusal, refuse } from './refusal.ts';
 import { Statement } from './statement.ts';
 import { placed, type Rewrite, replacing, rewritten, type TokenSpan } from './text-edits.ts';
 
@@ -33,28 +35,28 @@ interface Element {
 
 /** Null unless the statement is a CREATE TABLE or ALTER TABLE that names a converted engine. */
 export function engineConversion(statement: Statement): EngineConversion | null {
-  if (!/^(?:create|alter)$/.test(statement.word(0)) || statement.kind !== 'table') return null;
-  const engines = optionValues(statement, 'engine').filter((at) =>
-    convertedEngines.test(statement.name(at)),
-  );
+  const engines = enginesOf(statement);
   if (engines.length === 0) return null;
   const replace = (at: number, text: string): readonly Rewrite[] =>
     replacing({ first: at, last: at }, statement.word(at) === '' ? ` ${text} ` : text);
-  const elements = elementsOf(statement);
-  const addedKey = autoIncrementKey(statement, elements);
   const rewrites = [
     ...engines.flatMap((at) => replace(at, 'InnoDB')),
     ...[...neutralValues].flatMap(([option, value]) =>
       optionValues(statement, option).flatMap((at) => replace(at, value)),
     ),
-    ...elements.flatMap((element) => foreignKeyAsIndex(statement, element)),
-    ...addedKey,
+    ...elementsOf(statement).flatMap((element) => foreignKeyAsIndex(statement, element)),
   ];
-  const remark =
-    addedKey.length === 0
-      ? ', because binraft replicates no other engine'
-      : '; AUTO_INCREMENT counts for the whole table, not for each group of rows';
-  return { rewrites, warning: `Using storage engine InnoDB for this table${remark}` };
+  const warning =
+    'Using storage engine InnoDB for this table, because binraft replicates no other engine';
+  return { rewrites, warning };
+}
+
+/** The token indexes of the names of converted engines. */
+function enginesOf(statement: Statement): readonly number[] {
+  if (!/^(?:create|alter)$/.test(statement.word(0)) || statement.kind !== 'table') return [];
+  return optionValues(statement, 'engine').filter((at) =>
+    convertedEngines.test(statement.name(at)),
+  );
 }
 
 /** Converts the table in `PREPARE name FROM 'text'`. */
@@ -107,12 +109,26 @@ function optionValues(statement: Statement, option: string): readonly number[] {
   return indexes.filter((at) => statement.name(at) !== '');
 }
 
+/** The elements of a CREATE TABLE, or those that an ALTER TABLE adds. */
 function elementsOf(statement: Statement): readonly Element[] {
-  const open = statement.afterObject;
+  const { afterObject, tokens } = statement;
+  if (statement.word(0) === 'create') return bracketed(statement, afterObject);
+  return itemsOf(statement, { from: afterObject, to: tokens.length })
+    .filter(({ from }) => statement.word(from) === 'add')
+    .flatMap(({ from, to }) => {
+      const first = statement.after(from + 1, 'column');
+      return statement.mark(first) === '(' ? bracketed(statement, first) : [{ from: first, to }];
+    });
+}
+
+function bracketed(statement: Statement, open: number): readonly Element[] {
   if (statement.mark(open) !== '(') return [];
-  const end = statement.afterBrackets(open);
-  const starts = statement.listed({ from: open + 1, to: end - 1 });
-  return starts.map((from, index) => ({ from, to: (starts[index + 1] ?? end) - 1 }));
+  return itemsOf(statement, { from: open + 1, to: statement.afterBrackets(open) - 1 });
+}
+
+function itemsOf(statement: Statement, list: Element): readonly Element[] {
+  const starts = statement.listed(list);
+  return starts.map((from, index) => ({ from, to: (starts[index + 1] ?? list.to + 1) - 1 }));
 }
 
 /** The index of one of these keywords in an element, outside of brackets; null if there is none. */
@@ -140,20 +156,29 @@ function foreignKeyAsIndex(statement: Statement, element: Element): readonly Rew
   return [...head, ...removal];
 }
 
-/** InnoDB needs a key that begins with the AUTO_INCREMENT column. For MyISAM, any key will do. */
-function autoIncrementKey(statement: Statement, elements: readonly Element[]): readonly Rewrite[] {
+/**
+ * MyISAM numbers each group of rows from 1 if no key begins with the AUTO_INCREMENT column. InnoDB
+ * refuses such a table too, but its error names neither the cause nor a remedy.
+ */
+export function groupedNumbersRefusal(statement: Statement): Refusal | null {
+  if (enginesOf(statement).length === 0) return null;
+  const elements = elementsOf(statement);
   const column = elements.find(
     ({ from, to }) => findIn(statement, { from: from + 1, to }, 'auto_increment') !== null,
   );
-  if (column === undefined || findIn(statement, column, 'key', 'unique') !== null) return [];
-  const name = statement.name(column.from);
+  if (column === undefined || findIn(statement, column, 'key', 'unique') !== null) return null;
+  const nameAt = (at: number): string => fromUtf8(latin1(statement.name(at))).toLowerCase();
   const positions = elements
     .filter((one) => keyWords.test(statement.word(one.from)))
     .map((key) => statement.listed({ from: bracketIn(statement, key) + 1, to: key.to }))
-    .map((parts) => parts.findIndex((at) => statement.name(at) === name));
-  const isOnlyLater = !positions.includes(0) && positions.some((position) => position > 0);
-  if (!isOnlyLater) return [];
-  return [{ at: column.from, write: (written) => `KEY (${written}), ${written}`, otherwise: null }];
+    .map((parts) => parts.findIndex((at) => nameAt(at) === nameAt(column.from)));
+  if (positions.includes(0) || positions.every((position) => position === -1)) return null;
+  return refuse('PROXY_STATEMENT_REFUSED', {
+    what: 'an AUTO_INCREMENT column that is not the first column of a key',
+    reason:
+      'MyISAM numbers each group of rows from 1, which InnoDB cannot do, and binraft replicates no other engine',
+    instead: groupedNumbersRemedy,
+  });
 }
 
 function bracketIn(statement: Statement, { from, to }: Element): number {

@@ -2,6 +2,7 @@ import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/formats
 import { accountRefusal, definerRefusal } from './account-rules.ts';
 import { variableRead } from './assignments.ts';
 import { computedRefusal } from './computed-rules.ts';
+import { groupedNumbersRefusal } from './engine-rewrites.ts';
 import { fixedRefusal, fixedWords } from './fixed-rules.ts';
 import { maintenanceRefusal, maintenanceWords } from './maintenance-rules.ts';
 import { type Refusal, refuse } from './refusal.ts';
@@ -18,7 +19,7 @@ const variablesMax = 100;
 type Rule = (statement: Statement) => Refusal | null;
 
 const definitionRules: readonly Rule[] = [definitionRefusal, tableRefusal];
-const tableRules: readonly Rule[] = [...definitionRules, computedRefusal];
+const tableRules: readonly Rule[] = [...definitionRules, computedRefusal, groupedNumbersRefusal];
 
 /** The rules by the first word of a statement. Other statements pass unchecked. */
 const rules: ReadonlyMap<string, readonly Rule[]> = new Map<string, readonly Rule[]>([
