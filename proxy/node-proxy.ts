@@ -8,6 +8,7 @@ import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
 import type { SuspectDigest } from './core/suspect-statements.ts';
+import { reviewDefinitions } from './definition-review.ts';
 import { holdWhenSafe } from './hold-attempts.ts';
 import { HoldingsService } from './holdings-service.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
@@ -114,6 +115,7 @@ export class NodeProxy implements ProxyContract {
       waitedFor: (sessions) => waiters.waitedFor(sessions.worker, sessions),
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       isCommitted: async (gtids) => (await options.isCommitted?.(gtids).catch(() => false)) ?? true,
+      reviewDefinitions: (question) => reviewDefinitions(options, question),
       readSettings: async () => await this.#admission?.readSettings(),
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
       killAbandoned: (connectionId) => {

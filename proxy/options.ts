@@ -6,6 +6,7 @@ import type { NodeCredentials } from '../base/node-tls.ts';
 import type { ListenAddress } from '../base/port-listener.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
+import type { DefinitionQuestion } from '../mysql-bridge/formats/protocol/definition-question.ts';
 import type { ReadSamples } from '../mysql-bridge/formats/protocol/sampled-read.ts';
 import type {
   CommitQuestion,
@@ -160,6 +161,11 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly findCommit?: (question: CommitQuestion) => Promise<CommitVerdict>;
   /** Whether the committed log has this GTID set. Without it the server is believed. */
   readonly isCommitted?: (gtids: string) => Promise<boolean>;
+  /**
+   * Says why these definitions are refused, and what to do instead; null if they may run. They are
+   * not reviewed when this is left out.
+   */
+  readonly reviewDefinitions?: (question: DefinitionQuestion) => Promise<string | null>;
   /** Accounts have no settings when this is left out. */
   readonly admission?: AdmissionBackend;
   /** Whether the drills in the settings of accounts take effect. */

@@ -5,6 +5,7 @@ import type { ProxyClientError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
 import { CommandGuard } from './guard/command-guard.ts';
+import { HeldDefinitions } from './held-definitions.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
 import type { SessionFacts } from './login/session-facts.ts';
 import { sessionRecordOf } from './move/session-record.ts';
@@ -23,7 +24,7 @@ import type {
   SessionPhase,
   SessionRecord,
 } from './session-types.ts';
-import { isAtMovablePoint, isInDoubt, mayTake, type Turn } from './turn.ts';
+import { isAtMovablePoint, isInDoubt, isTurnOver, mayTake, type Turn } from './turn.ts';
 import { type CommandRule, checkRule, queryRule } from './wire/command-table.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
@@ -47,6 +48,7 @@ export class SessionMachine {
     () => this.#options.sampleRead?.() ?? null,
   );
   readonly #own: OwnCommands;
+  readonly #definitions: HeldDefinitions;
   readonly #end: SessionEnd;
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
@@ -71,14 +73,7 @@ export class SessionMachine {
       : null;
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
-    this.#own = new OwnCommands({
-      guard: this.#guard,
-      commands: this.#commands,
-      server: () => this.#server,
-      shape: () => this.#rule?.shape ?? 'login',
-      answer: (bytes, gate) => this.#serverBytes(bytes, gate),
-    });
-    this.#end = new SessionEnd({
+    const parts = {
       options,
       login: this.login,
       client: this.#client,
@@ -87,11 +82,16 @@ export class SessionMachine {
       audit: this.audit,
       server: () => this.#server,
       turn: () => this.#turn(),
-      emit: (effect) => this.#effects.push(effect),
-      enter: (phase) => {
+      shape: () => this.#rule?.shape ?? 'login',
+      emit: (effect: SessionEffect) => this.#effects.push(effect),
+      answer: (bytes: Uint8Array, gate: GateView) => this.#serverBytes(bytes, gate),
+      enter: (phase: SessionPhase) => {
         this.#phase = phase;
       },
-    });
+    };
+    this.#own = new OwnCommands(parts);
+    this.#end = new SessionEnd(parts);
+    this.#definitions = new HeldDefinitions(parts, this.#end);
   }
 
   get phase(): SessionPhase {
@@ -177,6 +177,9 @@ export class SessionMachine {
         break;
       case 'arrived':
         this.#arrive(input, gate);
+        break;
+      case 'reviewed':
+        if (this.#phase === 'turn') this.#definitions.reviewed(input, gate);
         break;
       case 'verdict':
         this.#end.conclude(input.verdict);
@@ -322,9 +325,7 @@ export class SessionMachine {
       if (run === null) break;
       this.#takeRun(run, gate);
       // A server may answer before it has read all, to say that the command is too large.
-      const isEarlyAnswer =
-        this.#phase === 'turn' && this.#response().isReleased && this.#response().isAnswered;
-      if (isEarlyAnswer && !this.#isSending) {
+      if (isTurnOver(this.#turn())) {
         this.#endTurn(gate);
         return;
       }
@@ -348,7 +349,7 @@ export class SessionMachine {
         this.#beginCommand(run, gate);
         return;
       case 'turn':
-        this.#takeInTurn(run);
+        this.#takeInTurn(run, gate);
         return;
       case 'silent':
         this.#server.cursors.take(run);
@@ -386,6 +387,7 @@ export class SessionMachine {
   }
 
   #beginTurn(rule: CommandRule | null, { head = noHead, isStep = false } = {}): void {
+    this.#definitions.cancel();
     this.#phase = 'turn';
     this.#rule = rule;
     this.#isSending = false;
@@ -434,8 +436,9 @@ export class SessionMachine {
     const head = headOf(run.bytes.subarray(wireHeaderBytes), this.inTransaction);
     this.#beginTurn(rule, { head, isStep });
     const { missingPacket } = this.#commands.prepared;
-    if (missingPacket === null) this.#sendCommand(run, text, gate);
-    else this.#own.prepareFor(run, missingPacket, (later) => this.#sendCommand(run, text, later));
+    const send = (later: GateView): void => this.#sendCommand(run, text, later);
+    if (missingPacket === null) this.#definitions.pass(run, gate, send);
+    else this.#own.prepareFor(run, missingPacket, send);
   }
 
   #sendCommand(run: Run, text: Uint8Array | null, gate: GateView): void {
@@ -484,23 +487,19 @@ export class SessionMachine {
     }
   }
 
-  #takeInTurn(run: Run): void {
+  #takeInTurn(run: Run, gate: GateView): void {
     this.audit?.goOn(run);
     const needsFormerServer = this.#isSending && this.#commands.needsFormerServer(run);
     const refusal: ProxyClientError | null = needsFormerServer
       ? { code: 'PROXY_NOT_EXECUTED' }
       : this.#guard.goOn(run);
-    if (refusal !== null) {
-      this.#end.fail(refusal);
-      return;
-    }
     const isLoginPacket = this.#response().isLogin && !this.#isLoggedIn;
-    if (isLoginPacket && run.length > this.#options.preAuthPacketBytesMax) {
-      this.#end.fail({ code: 'PROXY_PACKET_TOO_LARGE' });
+    if (refusal !== null || (isLoginPacket && run.length > this.#options.preAuthPacketBytesMax)) {
+      this.#end.fail(refusal ?? { code: 'PROXY_PACKET_TOO_LARGE' });
       return;
     }
     if (this.#isSending && this.#server.cursors.take(run)) this.#response().expectOkAfterColumns();
-    this.#server.send(run.bytes);
+    this.#definitions.pass(run, gate, () => this.#server.send(run.bytes));
     if (!run.isLast) return;
     this.#isSending = false;
     // An empty packet ends the file that the server asked for.

@@ -1,3 +1,4 @@
+import type { DefinitionQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
 import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import type { AuditListener } from './audit/audit-event.ts';
@@ -58,10 +59,17 @@ export type SessionInput =
   | { readonly kind: 'left' }
   /** The session is ready on another server. */
   | ({ readonly kind: 'arrived' } & SessionArrival)
+  | ({ readonly kind: 'reviewed' } & DefinitionVerdict)
   /** The answer to `inquire`. */
   | { readonly kind: 'verdict'; readonly verdict: LogVerdict }
   /** `unread` has bytes of the client that the machine has not been given yet. */
   | { readonly kind: 'end'; readonly cause: EndCause; readonly unread?: Uint8Array };
+
+/** The answer to `review`, with the very question that it answers. */
+export interface DefinitionVerdict {
+  readonly question: DefinitionQuestion;
+  readonly refusal: ProxyClientError | null;
+}
 
 export interface SessionArrival {
   /** The new server's ids for `CommandRecord.prepares`; 0 for one that it could not prepare. */
@@ -159,6 +167,8 @@ export type SessionEffect =
   | { readonly kind: 'statement-cut'; readonly digest: string }
   /** Drop the server's connection, and find out whether the command has committed anything. */
   | { readonly kind: 'inquire' }
+  /** The end of a command waits for `reviewed`. */
+  | { readonly kind: 'review'; readonly question: DefinitionQuestion }
   /** The first bytes of a response wait for `confirmed`. */
   | { readonly kind: 'held' }
   | { readonly kind: 'read-client'; readonly on: boolean }

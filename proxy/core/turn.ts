@@ -84,6 +84,11 @@ export function commandAtStake(turn: Turn): {
   return { command: isCheck(code) ? 'none' : 'not-started', sequence };
 }
 
+/** The whole command has been sent, and its whole response has left. */
+export function isTurnOver({ isSending, phase, response }: Turn): boolean {
+  return phase === 'turn' && !isSending && response.isReleased && response.isAnswered;
+}
+
 /** It is outside a transaction, and idle or waiting with a command that can be sent elsewhere. */
 export function isAtMovablePoint({ client, isLoggedIn, phase, response }: Turn): boolean {
   if (!isLoggedIn || response.inTransaction) return false;

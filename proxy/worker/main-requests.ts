@@ -1,10 +1,12 @@
 import type { Resolution } from '../../base/host-resolver.ts';
+import type { DefinitionQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
 import type { SessionHoldings } from '../../mysql-bridge/formats/protocol/holdings.ts';
 import type {
   CommitQuestion,
   CommitVerdict,
 } from '../../mysql-bridge/replication/ledger/commit-search.ts';
 import type { UserLookup } from '../account-lookups.ts';
+import type { ProxyClientError } from '../core/client-error.ts';
 import type { UnheardSessions } from '../core/lost-sessions.ts';
 import type { Survey } from '../holdings-service.ts';
 
@@ -23,6 +25,8 @@ export interface MainServices {
   waitedFor(sessions: UnheardSessions & { readonly worker: number }): Promise<readonly number[]>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
   isCommitted(gtids: string): Promise<boolean>;
+  /** Null if the command may be sent. */
+  reviewDefinitions(question: DefinitionQuestion): Promise<ProxyClientError | null>;
   /** Settles when the workers have been sent the settings that the accounts have now. */
   readSettings(nothing: null): Promise<void>;
   killQuery(connectionId: number): Promise<void>;

@@ -10,7 +10,7 @@ import type { ListedSession } from '../proxy-api.ts';
 import { Backend } from './backend.ts';
 import { accessOf, type Binding, forwardedTlsOf, isForwarding } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
-import { cork, FlowControl, hasSeveralWrites } from './flow-control.ts';
+import { corkFor, FlowControl } from './flow-control.ts';
 import { Frontend } from './frontend.ts';
 import { gateView, strictView } from './gate-views.ts';
 import { LeaderChange, type LeaderChangeSession } from './leader-change.ts';
@@ -175,8 +175,7 @@ export class Session {
   holdEnded(): void {
     this.leaderChange.reconsider();
     if (this.#state === 'opening') this.attach();
-    else if (this.#state === 'open' && this.#server !== null && this.#checkPermission())
-      this.#step({ kind: 'hold-ended' }, this.#view());
+    else this.#resume({ kind: 'hold-ended' });
   }
 
   /** Called several times a second. */
@@ -189,24 +188,12 @@ export class Session {
     this.#confirmation.sweep();
     this.#endIfDrained(null);
     if (!this.#times.isOverdue) return;
-    switch (this.#state) {
-      case 'opening':
-        this.#refuse(accessOf(this.port) === 'read-write' ? 'PROXY_NO_LEADER' : 'PROXY_NO_REPLICA');
-        break;
-      case 'open':
-        this.end(this.#machine.isLoggedIn ? 'idle-timeout' : 'login-timeout');
-        break;
-      case 'parted':
-        this.#close();
-        break;
-      case 'closing':
-        this.#client.socket.destroy();
-        break;
-      case 'closed':
-        break;
-      default:
-        assertNever(this.#state);
-    }
+    if (this.#state === 'opening')
+      this.#refuse(accessOf(this.port) === 'read-write' ? 'PROXY_NO_LEADER' : 'PROXY_NO_REPLICA');
+    else if (this.#state === 'open')
+      this.end(this.#machine.isLoggedIn ? 'idle-timeout' : 'login-timeout');
+    else if (this.#state === 'parted') this.#close();
+    else if (this.#state === 'closing') this.#client.socket.destroy();
   }
 
   /** A forwarding node reports its client's TLS in the handshake response. */
@@ -361,11 +348,14 @@ export class Session {
     return gateView(this.leaderChange.hold, mayLeave);
   }
 
+  #resume(input: SessionInput): void {
+    if (this.#state === 'open' && this.#server !== null && this.#checkPermission())
+      this.#step(input, this.#view());
+  }
+
   #step(input: SessionInput, view: GateView): void {
     const effects = this.#machine.step(input, view);
-    const uncork = hasSeveralWrites(effects)
-      ? cork(this.#client.socket, this.#server?.socket)
-      : null;
+    const uncork = corkFor(effects, this.#client.socket, this.#server?.socket);
     for (const effect of effects) this.#carryOut(effect);
     uncork?.();
     this.leaderChange.stepped();
@@ -407,15 +397,17 @@ export class Session {
       case 'inquire':
         this.leaderChange.inquire();
         break;
+      case 'review':
+        void this.#host.main
+          .ask('reviewDefinitions', effect.question)
+          .then((refusal) => this.#resume({ ...effect, kind: 'reviewed', refusal }));
+        break;
       case 'held':
         this.#confirmation.await();
         break;
       case 'read-client':
-        this.#flow.mayReadClient = effect.on;
-        this.#balance();
-        break;
       case 'read-server':
-        this.#flow.mayReadServer = effect.on;
+        this.#flow.take(effect);
         this.#balance();
         break;
       case 'error':

@@ -1,5 +1,6 @@
 import { ByteReader, BytesError, concatBytes, fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { Capability, CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import type { DefinitionQuestion } from '../../../mysql-bridge/formats/protocol/definition-question.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/formats/protocol/query-attributes.ts';
 import type { ProxyClientError } from '../client-error.ts';
@@ -41,6 +42,7 @@ export class CommandGuard {
   #capabilities = 0;
   /** The server's default, to which COM_RESET_CONNECTION returns. */
   #serverCollation = 0;
+  #characterSet = 'utf8mb4';
   #code = -1;
   /** The end of the current SQL text has not arrived yet. */
   #isReading = false;
@@ -100,6 +102,7 @@ export class CommandGuard {
     if (change.kind === 'schema') this.#statements.learn({ schema: change.name.toLowerCase() });
     else if (change.name === gtidTracking) this.#isGtidTrackingOff = change.value === 'OFF';
     else {
+      if (change.name === 'character_set_client') this.#characterSet = change.value.toLowerCase();
       this.#isModeReported ||= change.name === 'sql_mode';
       this.#statements.learn(dialectOf(change.name, change.value));
       this.#reported.report(change.name, change.value);
@@ -197,6 +200,14 @@ export class CommandGuard {
     const text = run.bytes.subarray(run.headerBytes);
     const refusal = this.#statements.goOn(text, { isLast: run.isLast });
     return refusal === null ? null : clientErrorOf(refusal);
+  }
+
+  /** What the server's own node must review before `run` is sent; null if there is nothing. */
+  takeDefinitions(run: Run): Omit<DefinitionQuestion, 'connectionId'> | null {
+    const { access, isLocal } = this.#options;
+    const statements = run.isLast && hasText(this.#code) ? this.#statements.takeDefinitions() : [];
+    if (statements.length === 0 || access !== 'read-write' || isLocal?.() !== true) return null;
+    return { characterSet: this.#characterSet, statements };
   }
 
   /**

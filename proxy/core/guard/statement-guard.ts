@@ -7,6 +7,7 @@ import {
   usualDialect,
 } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { concernsAlters } from './alter-script.ts';
+import { DefinitionCollector } from './definition-collector.ts';
 import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
@@ -66,14 +67,21 @@ export type PlacedSetting = TokenSpan & { readonly name: string };
  */
 export class StatementGuard {
   readonly #options: GuardOptions;
+  readonly #definitions = new DefinitionCollector(() => this.#context());
   readonly #lexer = new SqlLexer(
-    (token, start, end) => this.#take(token, { start, end }),
+    (token, start, end, written) => {
+      this.#definitions.take(token, written);
+      this.#take(token, { start, end });
+      this.#skipIfUnneeded();
+    },
     (hint) => {
       this.#refusal ??= hintRefusal(hint, this.#options);
     },
   );
   #tokens: SqlToken[] = [];
   #spans: TokenSpan[] = [];
+  /** The rules need no more of the current statement. */
+  #isChecked = false;
   #refusal: Refusal | null = null;
   /** How many statements the current command has begun. */
   #statements = 0;
@@ -138,6 +146,13 @@ export class StatementGuard {
     return this.#statements;
   }
 
+  /** Returns the definitions of the current command, once. See `DefinitionCollector`. */
+  takeDefinitions(): readonly string[] {
+    const { statements } = this.#definitions;
+    if (statements.length > 0) this.#definitions.clear();
+    return statements;
+  }
+
   /** A login or COM_INIT_DB chooses the schema, if the server agrees. */
   chooseSchema(name: string): void {
     this.#expect({ schema: name.toLowerCase() });
@@ -180,6 +195,7 @@ export class StatementGuard {
     this.#lexer.push(text);
     // An incomplete statement is checked by its beginning, and its rest passes unchecked.
     if (!options.isWhole && this.#program === null) this.#checkEarly();
+    this.#skipIfUnneeded();
     return this.#verdict({ isLast: options.isWhole });
   }
 
@@ -192,8 +208,10 @@ export class StatementGuard {
   #verdict({ isLast }: { readonly isLast: boolean }): Refusal | null {
     if (isLast) {
       this.#lexer.end();
+      this.#definitions.end();
       this.#endStatement();
     }
+    this.#refusal ??= this.#definitions.refusal;
     if (this.#statements > 1) this.#refusal ??= this.#unlessAlone;
     // Nothing of a refused command is executed, not even a USE in front.
     if (this.#refusal !== null) this.#expected = this.#known;
@@ -205,6 +223,8 @@ export class StatementGuard {
     this.#known = this.#expected;
     this.#lexer.reset();
     this.#lexer.dialect = this.#known;
+    this.#definitions.clear();
+    this.#isChecked = false;
     this.#tokens = [];
     this.#spans = [];
     this.#refusal = null;
@@ -229,6 +249,7 @@ export class StatementGuard {
       this.#endStatement(span.start);
       return;
     }
+    if (this.#isChecked) return;
     // Only a SELECT can begin with a bracket.
     if (this.#tokens.length === 0 && token.text === '(') return;
     if (this.#tokens.length === 0 && this.#program === null) this.#statements += 1;
@@ -238,8 +259,12 @@ export class StatementGuard {
     const [first] = this.#tokens;
     if (first === undefined || this.#program !== null) return;
     const isInsert = first.text === 'insert' || first.text === 'replace';
-    if (first.kind !== 'word' || !isSeen(first.text)) this.#lexer.isSkipping = true;
+    if (first.kind !== 'word' || !isSeen(first.text)) this.#isChecked = true;
     else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#checkEarly();
+  }
+
+  #skipIfUnneeded(): void {
+    this.#lexer.isSkipping = this.#isChecked && !this.#definitions.isReading;
   }
 
   #isFull(): boolean {
@@ -249,18 +274,18 @@ export class StatementGuard {
   }
 
   #checkEarly(): void {
-    if (!this.#lexer.isSkipping) this.#check();
+    if (!this.#isChecked) this.#check();
     this.#latest = null;
     // Between two statements there is nothing to skip.
-    this.#lexer.isSkipping = this.#tokens.length > 0;
+    this.#isChecked = this.#tokens.length > 0;
   }
 
   #endStatement(end?: number): void {
     // A statement that was checked by its beginning is not checked again.
-    if (!this.#lexer.isSkipping) this.#check();
+    if (!this.#isChecked) this.#check();
     if (this.#isWhole && this.#latest?.spans === this.#spans && fitsSeries(this.#latest.statement))
       this.#series.push({ ...this.#latest, end });
-    this.#lexer.isSkipping = false;
+    this.#isChecked = false;
     this.#tokens = [];
     this.#spans = [];
     if (this.#refusal === null && this.#program?.isComplete === true) this.#endProgram();

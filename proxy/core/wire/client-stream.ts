@@ -11,13 +11,18 @@ function isReadWhole(code: number): boolean {
   return hasText(code) || namesStatement(code);
 }
 
-/** A schema file may be sent as one command, and only a whole command can be rewritten. */
+/**
+ * A schema file may be sent as one command. Only a whole command can be rewritten, or refused
+ * without ending its session.
+ */
 const schemaBytesMax = 1024 * 1024;
+const definition =
+  /(?:create|alter|temporary)\s+table\b|create\s+(?:definer|function|procedure|trigger)\b/i;
 
 function beginsSchema({ bytes, code, isLast, length }: Run): boolean {
   if (isLast || !hasText(code) || length > schemaBytesMax) return false;
   const head = fromLatin1(bytes.subarray(0, statementHeadBytesMax));
-  return /(?:create|alter|temporary)\s+table\b/i.test(head);
+  return definition.test(head);
 }
 
 /** Queues the bytes that a client has sent and its session has not processed yet. */

@@ -1,0 +1,134 @@
+import { latin1 } from '../../../base/bytes.ts';
+import { quoteName } from '../../../base/quote-name.ts';
+import { SqlLexer, type SqlToken, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { ProgramReader, programBodyOf } from './program-reader.ts';
+import { type Refusal, refuse } from './refusal.ts';
+import { type GuardContext, Statement } from './statement.ts';
+
+const verbs: ReadonlySet<string> = new Set(['alter', 'create', 'drop', 'prepare', 'rename', 'use']);
+const reviewedKinds = /^(?:database|function|index|procedure|schema|tables?|trigger|view)$/;
+/** Only the rows of a CREATE TABLE … SELECT, or one statement of a program, can have more. */
+const partTokensMax = 32 * 1024;
+const commandBytesMax = 8 * 1024 * 1024;
+const sqlState = /^\w{5}$/;
+
+const tooLongRefusal: Refusal = refuse('PROXY_NOT_REPLICATED', {
+  what: 'a command with more than 8 MiB of definitions',
+  reason: 'the node checks that MySQL can replicate what they define',
+  instead: 'send them in several commands',
+});
+
+/**
+ * Collects the definitions in a command while it streams through, so that the node can review them
+ * together with the server's catalog. Each becomes a text in MySQL's default dialect, without
+ * comments and values, and with one character for each byte.
+ */
+export class DefinitionCollector {
+  readonly #context: () => GuardContext;
+  #statements: string[] = [];
+  #bytes = 0;
+  #definesAnything = false;
+  #state: 'between' | 'reading' | 'ignoring' = 'between';
+  /** The tokens since the latest semicolon. */
+  #part: SqlToken[] = [];
+  #text = '';
+  #head: Statement | null = null;
+  #program: ProgramReader | null = null;
+
+  constructor(context: () => GuardContext) {
+    this.#context = context;
+  }
+
+  /** The lexer must not skip the next token. */
+  get isReading(): boolean {
+    return this.#state === 'reading' && this.#part.length < partTokensMax;
+  }
+
+  /** Empty if the command only drops objects, or defines none. */
+  get statements(): readonly string[] {
+    return this.#definesAnything ? this.#statements : [];
+  }
+
+  get refusal(): Refusal | null {
+    return this.#bytes > commandBytesMax ? tooLongRefusal : null;
+  }
+
+  clear(): void {
+    this.#statements = [];
+    this.#bytes = 0;
+    this.#definesAnything = false;
+    this.#forgetStatement();
+  }
+
+  /** `written` is the token's text in its original case. */
+  take(token: SqlToken, written: string): void {
+    if (token.kind === 'mark' && token.text === ';') {
+      this.#endPart({ isLast: false });
+      return;
+    }
+    if (this.#state === 'between') this.#state = verbs.has(token.text) ? 'reading' : 'ignoring';
+    if (!this.isReading || this.refusal !== null) return;
+    const text = `${this.#spelled(token, written)} `;
+    this.#part.push(token);
+    this.#text += text;
+    this.#bytes += text.length;
+  }
+
+  /** The command has no more tokens. */
+  end(): void {
+    this.#endPart({ isLast: true });
+  }
+
+  #endPart({ isLast }: { readonly isLast: boolean }): void {
+    if (this.#state !== 'reading') {
+      this.#state = 'between';
+      return;
+    }
+    const part = new Statement(this.#part, this.#context());
+    const bodyAt = this.#head === null ? programBodyOf(part) : 0;
+    this.#head ??= part;
+    this.#part = [];
+    if (bodyAt !== null) {
+      this.#program ??= new ProgramReader();
+      this.#program.read(part, bodyAt);
+    }
+    if (this.#program?.isComplete === false && !isLast) this.#text += '; ';
+    else this.#endStatement(this.#head);
+  }
+
+  #endStatement(head: Statement): void {
+    const text = this.#text;
+    const verb = head.word(0);
+    this.#forgetStatement();
+    if (verb === 'prepare') this.#readPrepared(head.tokens.slice(3));
+    else if (verb === 'use' || (reviewedKinds.test(head.kind) && head.word(1) !== 'temporary')) {
+      this.#statements.push(text);
+      this.#definesAnything ||= verb !== 'use' && verb !== 'drop';
+    }
+  }
+
+  /** Reads the text of `PREPARE name FROM 'text'`. */
+  #readPrepared([text]: readonly SqlToken[]): void {
+    if (text?.kind !== 'text' && text?.kind !== 'either') return;
+    const lexer = new SqlLexer((token, _start, _end, written) => this.take(token, written));
+    lexer.dialect = this.#context().dialect;
+    lexer.push(latin1(unquoted(text)));
+    lexer.end();
+    this.end();
+  }
+
+  #forgetStatement(): void {
+    this.#state = 'between';
+    this.#part = [];
+    this.#text = '';
+    this.#head = null;
+    this.#program = null;
+  }
+
+  #spelled({ kind }: SqlToken, written: string): string {
+    if (kind === 'word' || kind === 'mark') return written;
+    if (kind === 'name' || (kind === 'either' && this.#context().dialect.hasAnsiQuotes))
+      return quoteName(written);
+    return sqlState.test(written) ? `'${written}'` : "''";
+  }
+}
