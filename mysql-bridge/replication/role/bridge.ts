@@ -432,9 +432,10 @@ export class Bridge {
       this.#cancels.delete(taskId);
       return { task: task.kind, tookMs: Math.round(clock.monotonicMs() - begunMs) };
     };
+    const confirm = task.kind === 'transfer-leadership' ? this.#transfer?.confirm : undefined;
     // Start the task in a later microtask, so that the remaining effects of this step run first.
     Promise.resolve()
-      .then(() => task.kind === 'transfer-leadership' && this.#transfer?.confirm?.(cancel.signal))
+      .then(() => confirm?.(cancel.signal))
       .then(() =>
         task.kind === 'rebuild'
           ? this.#rebuild(cancel.signal)
