@@ -45,6 +45,8 @@ const kinds: ReadonlyMap<string, DdlKind> = new Map([
 ]);
 /** Clauses of ALTER TABLE. MySQL allows only options such as ALGORITHM in front of them. */
 const removingClause = /(?:^|, )(?:drop partition|truncate|discard|import) /;
+/** MySQL silently deletes the rows whose values the new lists lack. Ranges must cover the old. */
+const newPartitionLists = /\breorganize partition .* values in /;
 
 /** Null for anything but known kinds of DDL. `schema` is the one in which the statement ran. */
 export function readDdl(tokens: readonly DdlToken[], schema: string): DdlStatement | null {
@@ -115,9 +117,11 @@ function alterTable(
     return [objectAt(clauses, at + (isWord(next, 'to', 'as', '=') ? 2 : 1), schema)];
   });
   const words = clauses.map(({ word }) => word).join(' ');
+  const removesRows =
+    removingClause.test(words) || newPartitionLists.test(tokens.map(({ word }) => word).join(' '));
   return {
     items: [{ tokens, objects: [objectAt(tokens, 0, schema), ...others] }],
-    effect: others.length > 0 || removingClause.test(words) ? 'removes' : 'may-change',
+    effect: others.length > 0 || removesRows ? 'removes' : 'may-change',
   };
 }
 
