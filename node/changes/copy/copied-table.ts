@@ -1,8 +1,10 @@
+import type { JsonBytes } from '../../../base/json-bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import { sizeText } from '../../../base/size-text.ts';
 import { doubleText, floatText } from '../../../mysql-bridge/formats/rows/numbers.ts';
 import { tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { binlogEventBytesMax } from '../binlog-events.ts';
+import { stringWriter } from '../decode/column-values.ts';
 import { ChangesError } from '../errors.ts';
 import {
   type StreamedColumn,
@@ -15,6 +17,7 @@ import type { CopySession, RawRow } from './copy-session.ts';
 import { missingNames, storedChoice } from './missing-tables.ts';
 
 // Reads a table with SELECT, and gives each value the same JSON text as the binlog's decoder does.
+// Strings arrive as they are stored, and that decoder converts them.
 
 export interface CopiedTable {
   /** Quoted for SQL. */
@@ -22,8 +25,8 @@ export interface CopiedTable {
   readonly selectSql: string;
   /** The definition of the table must be locked. */
   describe(session: CopySession): Promise<StreamedTable>;
-  /** A row of `selectSql` as a JSON object. Throws CHANGES_TOO_LARGE. */
-  imageOf(row: RawRow): string;
+  /** Writes a row of `selectSql` as a JSON object. Throws CHANGES_TOO_LARGE. */
+  writeImage(out: JsonBytes, row: RawRow): void;
 }
 
 interface ListedColumn extends Omit<StreamedColumn, 'type'> {
@@ -31,13 +34,15 @@ interface ListedColumn extends Omit<StreamedColumn, 'type'> {
   readonly table: string;
   readonly type: string;
   readonly isText: boolean;
+  readonly collation: number;
   readonly isKey: boolean;
 }
 
 const columnsSql = `SELECT c.TABLE_SCHEMA, c.TABLE_NAME, c.COLUMN_NAME, c.DATA_TYPE,
     c.CHARACTER_SET_NAME, c.COLUMN_KEY, c.IS_NULLABLE, c.COLUMN_TYPE LIKE '% unsigned%',
-    c.NUMERIC_PRECISION, IFNULL(c.NUMERIC_SCALE, c.DATETIME_PRECISION)
+    c.NUMERIC_PRECISION, IFNULL(c.NUMERIC_SCALE, c.DATETIME_PRECISION), o.ID
   FROM information_schema.COLUMNS c JOIN information_schema.TABLES t USING (TABLE_SCHEMA, TABLE_NAME)
+  LEFT JOIN information_schema.COLLATIONS o ON o.COLLATION_NAME = c.COLLATION_NAME
   WHERE t.TABLE_TYPE = 'BASE TABLE' AND c.TABLE_SCHEMA NOT IN ('${hiddenSchemas.join("', '")}')
   ORDER BY c.TABLE_SCHEMA, c.TABLE_NAME, c.ORDINAL_POSITION`;
 
@@ -61,13 +66,14 @@ export async function listTables(
 
 function listedColumn(row: readonly string[]): ListedColumn {
   const [schema = '', table = '', name = '', type = '', ...details] = row;
-  const [characterSet, key, nullable, unsigned, precision, scale] = details;
+  const [characterSet, key, nullable, unsigned, precision, scale, collation] = details;
   return {
     schema,
     table,
     name,
     type,
     isText: characterSet !== '' && characterSet !== 'binary',
+    collation: Number(collation),
     isKey: key === 'PRI',
     isNullable: nullable === 'YES',
     isUnsigned: unsigned === '1',
@@ -88,7 +94,7 @@ function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTabl
   // The driver refuses some names of columns, such as __proto__.
   const list = values.map((value, at) => `${value} AS c${at}`);
   const writers = columns.map((column, at) => ({
-    label: `${at === 0 ? '' : ','}${JSON.stringify(column.name)}:`,
+    label: Buffer.from(`${at === 0 ? '{' : ','}${JSON.stringify(column.name)}:`),
     write: writerOf(column),
   }));
   return {
@@ -100,17 +106,18 @@ function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTabl
       key: key.length > 1 ? await orderedKey(session, name) : key,
     }),
     selectSql: `SELECT ${list.join(', ')}, ${isOversize} FROM ${name}`,
-    imageOf: (row) => {
+    writeImage: (out, row) => {
       if (row[columns.length]?.toString() === '1') {
         const message = `a row of ${schema}.${table} is larger than ${sizeText(binlogEventBytesMax)}; leave this table out`;
         throw new ChangesError('CHANGES_TOO_LARGE', message);
       }
-      let text = '{';
       for (const [at, { label, write }] of writers.entries()) {
         const value = row[at] ?? null;
-        text += label + (value === null ? 'null' : write(value));
+        out.bytes(label);
+        if (value === null) out.ascii('null');
+        else write(out, value);
       }
-      return `${text}}`;
+      out.ascii('}');
     },
   };
 }
@@ -136,19 +143,29 @@ function sizeSql({ name, type }: ListedColumn): string | null {
 }
 
 /** MySQL prints only six digits of a FLOAT, and pads a number with a declared scale. */
-function valueSql({ name, type }: ListedColumn): string {
+function valueSql({ name, type, isText }: ListedColumn): string {
   const column = quoteName(name);
+  if (isText) return `CAST(${column} AS BINARY)`;
   return type === 'float' || type === 'double' ? `CAST(${column} AS DOUBLE)` : column;
 }
 
-function writerOf({ type, isText }: ListedColumn): (value: Buffer) => string {
+function writerOf(column: ListedColumn): (out: JsonBytes, value: Buffer) => void {
+  if (column.isText) {
+    const write = stringWriter(column);
+    return (out, value) => write(out, value, 0, value.length);
+  }
+  const jsonOf = converterOf(column);
+  return (out, value) => out.text(jsonOf(value));
+}
+
+function converterOf({ type }: ListedColumn): (value: Buffer) => string {
   if (/^(?:(?:tiny|small|medium)?int|year)$/.test(type))
     return (value) => withoutLeadingZeros(value.toString());
   if (type === 'bigint' || type === 'decimal')
     return (value) => `"${withoutLeadingZeros(value.toString())}"`;
   if (type === 'float') return (value) => floatText(Math.fround(Number(value.toString())));
   if (type === 'double') return (value) => doubleText(Number(value.toString()));
-  if (isText || /^(?:json|date|time|datetime|timestamp)$/.test(type))
+  if (/^(?:json|date|time|datetime|timestamp)$/.test(type))
     return (value) => JSON.stringify(value.toString());
   return (value) => `"${value.toString('base64')}"`;
 }

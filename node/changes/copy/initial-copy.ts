@@ -57,11 +57,11 @@ export async function* copyTables(
   const origin = { gtid: null, timeMs: access.clock.wallMs() };
   let count = 0;
   try {
-    for (const [position, { selectSql, describe, imageOf }] of copy.tables.entries()) {
+    for (const [position, { selectSql, describe, writeImage }] of copy.tables.entries()) {
       const events = request.format.forTable(await describe(copy.session));
       const writer = events('r', origin);
       for await (const rows of copy.session.rows(selectSql)) {
-        for (const images = imagesOf(rows, imageOf); images.hasMore;) {
+        for (const images = imagesOf(rows, writeImage); images.hasMore;) {
           count += writer.write(batcher.out, count, images);
           batcher.endEvent();
         }
@@ -81,13 +81,13 @@ export async function* copyTables(
   return copy.point;
 }
 
-function imagesOf(rows: readonly RawRow[], imageOf: CopiedTable['imageOf']): Images {
+function imagesOf(rows: readonly RawRow[], writeImage: CopiedTable['writeImage']): Images {
   let at = 0;
   return {
     get hasMore(): boolean {
       return at < rows.length;
     },
-    write: (out) => out.text(imageOf(rows[at++] ?? [])),
+    write: (out) => writeImage(out, rows[at++] ?? []),
   };
 }
 

@@ -84,7 +84,8 @@ function quoted(write: ValueWriter): ValueWriter {
   };
 }
 
-function stringWriter({ collation }: MappedColumn): ValueWriter {
+/** For the bytes of a string as MySQL stores them. The initial copy uses it too. */
+export function stringWriter({ collation }: Pick<MappedColumn, 'collation'>): ValueWriter {
   const readText = textReaderOf(collation);
   if (readText === null) return writeBase64;
   const mayBePlain = extendsAscii(collation);
@@ -117,7 +118,8 @@ function setWriter({ collation, members }: MappedColumn): ValueWriter {
   return (out, bytes, at) => {
     const text = names
       .filter((_, bit) => (((bytes[at + (bit >> 3)] ?? 0) >> (bit & 7)) & 1) === 1)
-      .join(',');
+      // SELECT writes no comma after an empty member that comes first.
+      .reduce((list, name) => (list === '' ? name : `${list},${name}`), '');
     const value = readText === null ? Buffer.from(text, 'latin1').toString('base64') : text;
     out.text(JSON.stringify(value));
   };
