@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Clock } from '../../base/clock.ts';
 import { readAddress } from '../../base/host.ts';
-import type { DebeziumOptions } from '../../node/changes/debezium/debezium-format.ts';
+import type { ConsumerRequest } from '../../node/changes/change-stream.ts';
 import { environment } from '../../node/config/environment.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 import type { PortSearch } from '../changes/find-ports.ts';
@@ -43,11 +43,14 @@ export function addChanges(program: Command, { clock }: CommandShell): void {
     )
     .option('--with-schema', 'debezium: add the Kafka Connect schema to each event')
     .option('--with-keys', 'debezium: begin each line with the key and a tab')
-    .option('--keep-going', 'debezium: only warn when TRUNCATE or other DDL removes rows');
+    .option(
+      '--keep-going',
+      'only warn when rows change without events, as by a cascade on MySQL 8',
+    );
   withAdminOptions(command).action((tables: readonly string[], options: ChangesArguments) => {
-    const { format, withSchema, withKeys, keepGoing } = options;
-    if (format !== 'debezium' && (withSchema || withKeys || keepGoing))
-      command.error('error: --with-schema, --with-keys and --keep-going need --format debezium');
+    const { format, withSchema, withKeys } = options;
+    if (format !== 'debezium' && (withSchema || withKeys))
+      command.error('error: --with-schema and --with-keys need --format debezium');
     return run(tables, options, clock);
   });
 }
@@ -66,6 +69,7 @@ async function run(
     wantsCopy: options.copy,
     name: options.name ?? '',
     endsWhenCaughtUp: options.exit,
+    keepsGoing: options.keepGoing === true,
     debezium: options.format === 'debezium' ? debeziumOptions(options) : undefined,
     cursorFile: cursorFile === undefined ? null : resolve(cursorFile),
     admin: askedAddress(options),
@@ -77,11 +81,10 @@ async function run(
   );
 }
 
-function debeziumOptions({ withKeys, withSchema, keepGoing }: ChangesArguments): DebeziumOptions {
+function debeziumOptions({ withKeys, withSchema }: ChangesArguments): ConsumerRequest['debezium'] {
   return {
     layout: withKeys ? 'key-value' : 'value',
     hasSchema: withSchema === true,
-    keepsGoing: keepGoing === true,
   };
 }
 

@@ -3,6 +3,8 @@ import type { ReadScope } from '../../mysql-bridge/consumers/read-scope.ts';
 import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { isConsumerName } from '../../mysql-bridge/replication/source/consumer-position.ts';
 import type { ChangeBatch } from './batcher.ts';
+import { CascadeWatch } from './cascades/cascade-watch.ts';
+import { readKeys } from './cascades/read-keys.ts';
 import type { ReplicaPorts } from './copy/copy-replica.ts';
 import { copyTables } from './copy/initial-copy.ts';
 import { missingTableWarnings } from './copy/missing-tables.ts';
@@ -30,14 +32,17 @@ export interface ConsumerRequest {
   readonly eventBytesMax: number;
   /** Whether rows that follow each other share an event. */
   readonly isGrouped: boolean;
+  /** Whether changes that can have no events give a warning. Otherwise they end the stream. */
+  readonly keepsGoing: boolean;
   /** Asks for Debezium's format in place of the default one. */
-  readonly debezium?: DebeziumOptions | undefined;
+  readonly debezium?: Omit<DebeziumOptions, 'keepsGoing'> | undefined;
 }
 
 export interface ClusterAccess extends TurnOptions {
   readonly binlog: NodePorts;
   /**
-   * The primary's ports, for an initial copy; see `CopyAccess`. Null if there is no account for it.
+   * The primary's ports, for an initial copy and for foreign keys; see `CopyAccess`. Null if there
+   * is no account for it.
    */
   readonly primary: NodePorts | null;
   readonly replicas?: ReplicaPorts | undefined;
@@ -50,20 +55,26 @@ export async function* streamChanges(
   request: ConsumerRequest,
   cluster: ClusterAccess,
 ): AsyncGenerator<ChangeBatch, void> {
-  const { name, eventBytesMax, isGrouped, debezium } = request;
+  const { name, eventBytesMax, isGrouped, keepsGoing, debezium } = request;
   if (name !== '' && !isConsumerName(name)) {
     const message = `the name ${JSON.stringify(cutText(name, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
   const tables = new TableChoice(request.tables, false, cluster.scope);
   const warnings: string[] = [];
+  const warn = (warning: string): void => void warnings.push(warning);
   const format =
     debezium === undefined
       ? defaultFormat(isGrouped)
-      : new DebeziumFormat(debezium, (warning) => warnings.push(warning));
+      : new DebeziumFormat({ ...debezium, keepsGoing }, warn);
+  const cascades = new CascadeWatch(keepsGoing ? warn : null);
   // An initial copy refuses a table that does not exist.
   let areNamesChecked = request.wantsCopy && request.cursor === '';
-  for await (const batch of copyAndFollow(request, { tables, eventBytesMax, format }, cluster)) {
+  for await (const batch of copyAndFollow(
+    request,
+    { tables, eventBytesMax, format, cascades },
+    cluster,
+  )) {
     if (!areNamesChecked)
       warnings.push(...(await missingTableWarnings(tables, cluster.primary, cluster.clock)));
     areNamesChecked = true;
@@ -73,7 +84,7 @@ export async function* streamChanges(
 
 async function* copyAndFollow(
   request: ConsumerRequest,
-  wanted: Omit<FollowedRange, 'after' | 'until'>,
+  { cascades, ...wanted }: Required<Omit<FollowedRange, 'after' | 'until' | 'learnKeys'>>,
   cluster: ClusterAccess,
 ): AsyncGenerator<ChangeBatch, void> {
   const access = { ...cluster, name: request.name };
@@ -88,5 +99,10 @@ async function* copyAndFollow(
     throw new ChangesError('CHANGES_ACCESS_DENIED', message);
   }
   const until = request.endsWhenCaughtUp ? await committedNow(access) : null;
-  yield* followLog({ ...wanted, after, until }, access);
+  const learnKeys = async (seen: GtidSet, tables: TableChoice): Promise<void> => {
+    cascades.isWaiting = true;
+    cascades.keys = await readKeys(seen, tables, access);
+    cascades.isWaiting = false;
+  };
+  yield* followLog({ ...wanted, after, until, cascades, learnKeys }, access);
 }

@@ -7,8 +7,13 @@ import { decodeServerUuid } from '../../mysql-bridge/formats/binlog/server-uuid.
 import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
 import type { ChangeBatch } from './batcher.ts';
 import { BinlogEvents } from './binlog-events.ts';
-import { ChangeDecoder, type ChangeDecoderOptions } from './decode/change-decoder.ts';
+import {
+  ChangeDecoder,
+  type ChangeDecoderOptions,
+  type KeysWanted,
+} from './decode/change-decoder.ts';
 import { type NodeEndpoint, type NodePorts, NodeTurns, type TurnOptions } from './node-turns.ts';
+import type { TableChoice } from './table-choice.ts';
 
 /** How one consumer reads the binlog ports. */
 export interface LogAccess extends TurnOptions {
@@ -20,6 +25,8 @@ export interface LogAccess extends TurnOptions {
 export interface FollowedRange extends ChangeDecoderOptions {
   /** The stream ends when it has passed all of these transactions. Null: it never ends. */
   readonly until: GtidSet | null;
+  /** Gives `cascades` the foreign keys for the transactions after `seen`. */
+  readonly learnKeys?: (seen: GtidSet, tables: TableChoice) => Promise<void>;
 }
 
 const heartbeatPeriodMs = 1000;
@@ -54,10 +61,12 @@ export async function* followLog(
       const hasLowerCaseNames = await answerOf(client, client.hasLowerCaseNames(), access);
       decoder.restart({ hasLowerCaseNames });
       const events = new BinlogEvents(client, decoder.seen, access.clock);
-      return yield* readDump({ events, decoder, turns }, range.until, access);
+      return yield* readDump({ events, decoder, turns }, range, access);
     } catch (thrown) {
       // Transactions that ended before the failure are valid.
       yield* decoder.flush();
+      // No other node helps if the primary is missing, so only a patient stream goes on waiting.
+      if (range.cascades?.isWaiting === true && !access.isPatient) throw thrown;
       turns.failed(thrown);
     }
   }
@@ -69,7 +78,7 @@ async function* readDump(
     readonly decoder: ChangeDecoder;
     readonly turns: NodeTurns;
   },
-  until: GtidSet | null,
+  { until, learnKeys }: FollowedRange,
   { clock }: LogAccess,
 ): AsyncGenerator<ChangeBatch, void> {
   const { events, decoder, turns } = dump;
@@ -83,6 +92,11 @@ async function* readDump(
       sentMs = clock.monotonicMs();
     }
     for (const batch of batchesOf(arrived, decoder, isOver)) {
+      if ('keysFor' in batch) {
+        yield* decoder.flush();
+        await learnKeys?.(decoder.seen, batch.keysFor);
+        continue;
+      }
       yield batch;
       sentMs = clock.monotonicMs();
     }
@@ -94,7 +108,7 @@ function* batchesOf(
   events: Iterable<Buffer>,
   decoder: ChangeDecoder,
   isOver: () => boolean,
-): Generator<ChangeBatch, void> {
+): Generator<ChangeBatch | KeysWanted, void> {
   for (const event of events) {
     if (isOver()) break;
     yield* decoder.take(event);

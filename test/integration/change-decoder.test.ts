@@ -104,6 +104,25 @@ test('generated, invisible and key columns are the same in events and in the cop
   expect((await eventsOf({ wantsCopy: true, tables: ['kinds'] })).map(shapeOf)).toEqual(events);
 });
 
+test.each([
+  ["SET('', 'a', 'b')", [1, 2, 3, 5, 7]],
+  ["SET('a', '', 'b') CHARACTER SET utf16", [2, 3, 6, 7]],
+  ["SET('', 'a') CHARACTER SET binary", [3]],
+  ["ENUM('', 'a', '👍')", [0, 1, 3]],
+  ['VARCHAR(9) CHARACTER SET ucs2', ["x'D83D'", "x'D83DDC4D'"]],
+  ['VARCHAR(9) CHARACTER SET utf8mb3', ["x'EDA0BD'"]],
+  ['VARCHAR(9) CHARACTER SET utf32', ["x'0000D83D'"]],
+  ['VARCHAR(9) CHARACTER SET ascii', ["_ascii x'FF'"]],
+  ['CHAR(9) CHARACTER SET utf16', ["'a '", "x'2020'"]],
+])('the copy has the values of the events for %s', async (type, values) => {
+  await run(`DROP TABLE IF EXISTS t; CREATE TABLE t (id SERIAL, a ${type})`);
+  const cursor = await now();
+  await run(`INSERT IGNORE INTO t (a) VALUES (${values.join('), (')})`);
+  const copied = await eventsOf({ wantsCopy: true, tables: ['shop.t'] });
+  const logged = await eventsOf({ cursor });
+  expect(logged.map(({ after }) => after)).toEqual(copied.map(({ after }) => after));
+});
+
 test.each(['PRIMARY KEY', ''])(
   'a joined DELETE has one event for each row (id INT %s)',
   async (key) => {
@@ -115,8 +134,9 @@ test.each(['PRIMARY KEY', ''])(
     await run(
       'DELETE family.p, family.c FROM family.p LEFT JOIN family.c ON c.p = p.id WHERE p.id = 1',
     );
-    const deleted = (await eventsOf({ cursor })).map(({ before }) => before?.['id']);
     const logsCascades = Number.parseInt(mysql.installation.version, 10) >= 9;
+    const events = await eventsOf({ cursor, keepsGoing: !logsCascades });
+    const deleted = events.map(({ before }) => before?.['id']);
     expect(deleted).toEqual(logsCascades ? [11, 12, 1] : [1, 11]);
   },
 );

@@ -127,12 +127,21 @@ test.each([
   const later = await Array.fromAsync(streamOf({ cursor: error.message.split(' ').at(-1) }));
   expect(rowsOf(later)).toEqual([{ a: 2 }]);
 
-  const all = await Array.fromAsync(streamOf({ cursor }, { keepsGoing: true }));
+  const all = await Array.fromAsync(streamOf({ cursor, keepsGoing: true }));
   expect(rowsOf(all)).toEqual([{ a: 1 }, { a: 2 }]);
   expect(all.flatMap(({ warnings = [] }) => warnings)).toEqual([
     expect.stringContaining('may change values'),
     expect.stringContaining('removes or replaces rows'),
   ]);
+});
+
+test('the stream ends where a list partition loses the rows of a value', async () => {
+  const cursor = await createTable('a INT');
+  await run(`ALTER TABLE t PARTITION BY LIST (a) (PARTITION p VALUES IN (1, 2));
+    INSERT INTO t VALUES (1), (2);
+    ALTER TABLE t REORGANIZE PARTITION p INTO (PARTITION p VALUES IN (1))`);
+  expect(await recordsOf({ wantsCopy: true })).toHaveLength(1);
+  await expect(recordsOf({ cursor })).rejects.toMatchObject({ code: 'CHANGES_ROWS_REMOVED' });
 });
 
 test('zero dates give one warning', async () => {
@@ -163,7 +172,7 @@ function streamOf(
   request: Partial<ConsumerRequest>,
   options: Partial<DebeziumOptions> = {},
 ): AsyncIterable<ChangeBatch> {
-  const usual = { layout: 'table-key-value', hasSchema: false, keepsGoing: false } as const;
+  const usual = { layout: 'table-key-value', hasSchema: false } as const;
   return plainStream(mysql, { tables: ['shop.t'], debezium: { ...usual, ...options }, ...request });
 }
 

@@ -16,6 +16,7 @@ import {
 import { parseTableMap, type TableMap } from '../../../mysql-bridge/formats/rows/table-map.ts';
 import { readLoggedSql } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
+import { type CascadeWatch, mayHideCascade } from '../cascades/cascade-watch.ts';
 import { cursorText } from '../cursor.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
 import type { EventFormat, TableEvents } from '../event-format.ts';
@@ -32,6 +33,13 @@ export interface ChangeDecoderOptions {
   /** The largest JSON text of one event. */
   readonly eventBytesMax: number;
   readonly format: EventFormat;
+  /** Without it, changes that the log lacks are not looked for. */
+  readonly cascades?: CascadeWatch;
+}
+
+/** The decoder cannot go on until its `CascadeWatch` has the foreign keys for these tables. */
+export interface KeysWanted {
+  readonly keysFor: TableChoice;
 }
 
 interface DecodedTable {
@@ -80,12 +88,14 @@ export class ChangeDecoder {
   readonly #batcher: ChangeBatcher;
   readonly #tables = new Map<number, DecodedTable>();
   readonly #format: EventFormat;
+  readonly #cascades: CascadeWatch | undefined;
   #choice: TableChoice;
   #boundaries = new TransactionBoundaries();
   #transaction: OpenTransaction | null = null;
 
   constructor(options: ChangeDecoderOptions) {
     this.#format = options.format;
+    this.#cascades = options.cascades;
     this.#choice = options.tables;
     this.#batcher = new ChangeBatcher(options.format, options.eventBytesMax);
     this.seen = options.after.clone();
@@ -111,9 +121,9 @@ export class ChangeDecoder {
 
   /**
    * Yields the batches that this event fills. An event that is shorter than its header says was too
-   * large to be kept. Throws CHANGES_NOT_DECODABLE or CHANGES_TOO_LARGE.
+   * large to be kept. Throws a ChangesError.
    */
-  *take(event: Buffer): Generator<ChangeBatch, void> {
+  *take(event: Buffer): Generator<ChangeBatch | KeysWanted, void> {
     const header = decodeEventHeader(event);
     const boundary = this.#boundaries.take(header, event.subarray(0, headBytesOf(header)));
     if (boundary.kind === 'begin') {
@@ -123,9 +133,12 @@ export class ChangeDecoder {
     }
     const transaction = this.#transaction;
     if (boundary.kind === 'outside' || transaction === null) return;
+    const body = event.subarray(eventHeaderBytes, -eventChecksumBytes);
+    const isCut = event.length < header.eventSize;
+    if (operations.has(header.type))
+      yield* this.#watchCascades({ body, type: header.type, isCut }, transaction);
     try {
-      const body = event.subarray(eventHeaderBytes, -eventChecksumBytes);
-      if (event.length < header.eventSize) this.#takeOversize(body, header, transaction);
+      if (isCut) this.#takeOversize(body, header, transaction);
       else if (operations.has(header.type)) yield* this.#takeRows(body, header.type, transaction);
       else if (header.type === EventType.query) this.#takeStatement(event, body, transaction);
       else this.#takeOther(body, header.type);
@@ -160,6 +173,21 @@ export class ChangeDecoder {
     // The format may have a warning, which travels with the next batch.
     if (hasOmittedDdl) this.#batcher.reportCursor(cursorText(this.seen));
     this.#transaction = null;
+  }
+
+  *#watchCascades(
+    {
+      body,
+      type,
+      isCut,
+    }: { readonly body: Buffer; readonly type: number; readonly isCut: boolean },
+    { id }: OpenTransaction,
+  ): Generator<KeysWanted> {
+    const table = this.#tableOf(body);
+    if (this.#cascades === undefined || !mayHideCascade(type, body, table.body)) return;
+    if (this.#cascades.keys === null) yield { keysFor: this.#choice };
+    const event = { id, seen: this.seen, type, map: table.map, body: isCut ? null : body };
+    this.#cascades.takeRows(event, this.#choice);
   }
 
   *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
@@ -233,6 +261,7 @@ export class ChangeDecoder {
     // MySQL logs a rollback only after a change to a table that is not InnoDB.
     if (/^(?:ROLLBACK|XA )/.test(head))
       throw notDecodable('it has a rollback or is an XA transaction, so its rows may not be final');
+    this.#cascades?.takeStatement(transaction.id, query.statement);
     const change = schemaChangeOf(readLoggedSql(event), this.#choice);
     if (change !== null && transaction.row >= transaction.firstNew) {
       const isWritten = this.#format.writeStatement(this.#batcher.out, change, transaction);

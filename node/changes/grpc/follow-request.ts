@@ -13,17 +13,15 @@ const reservedBytes = 64 * 1024;
 export type FollowRequestReader = (request: FollowRequest) => ConsumerRequest;
 
 export function readFollow(request: FollowRequest): ConsumerRequest {
-  if (request.withSchema || request.keepGoing)
-    throw badRequest('with_schema and keep_going need the call FollowDebezium');
+  if (request.withSchema) throw badRequest('with_schema needs the call FollowDebezium');
   return commonFields(request);
 }
 
 export function readFollowDebezium(request: FollowRequest): ConsumerRequest {
   if (request.groupRows) throw badRequest('group_rows needs the call Follow');
-  const { withSchema: hasSchema, keepGoing: keepsGoing } = request;
   return {
     ...commonFields(request),
-    debezium: { layout: 'table-key-value', hasSchema, keepsGoing },
+    debezium: { layout: 'table-key-value', hasSchema: request.withSchema },
   };
 }
 
@@ -40,6 +38,7 @@ function commonFields(request: FollowRequest): ConsumerRequest {
     endsWhenCaughtUp: request.endWhenCaughtUp,
     eventBytesMax: bytesMax - reservedBytes,
     isGrouped: request.groupRows,
+    keepsGoing: request.keepGoing,
   };
 }
 

@@ -25,7 +25,7 @@ export function plainStream(
 ): AsyncGenerator<ChangeBatch, void> {
   const usual = { cursor: '', wantsCopy: false, tables: [], name: '', endsWhenCaughtUp: true };
   return streamChanges(
-    { ...usual, eventBytesMax: 2 ** 30, isGrouped: false, ...request },
+    { ...usual, eventBytesMax: 2 ** 30, isGrouped: false, keepsGoing: false, ...request },
     {
       binlog: portsOf(mysql),
       primary: portsOf(mysql),
