@@ -1,4 +1,4 @@
-import { fromLatin1 } from '../../base/bytes.ts';
+import { concatBytes, fromLatin1 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import { asksForGtids, gtidTracking } from './guard/gtid-tracking.ts';
@@ -22,6 +22,9 @@ import type { ResponseStream } from './wire/response-stream.ts';
 import type { StateChange } from './wire/state-report.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
+/** More than the longest name has. */
+const tailBytes = 256;
+
 /** The state that a session derives from the commands that it has passed to the server. */
 export class SessionCommands {
   readonly prepared: PreparedStatements = new PreparedStatements();
@@ -40,6 +43,7 @@ export class SessionCommands {
   #option: Uint8Array | null = null;
   /** See `SessionArrival`. Null unless the session has moved, and has run no statement since. */
   #lost: LostDiagnostics | null = null;
+  #tail: Uint8Array = new Uint8Array();
 
   constructor(confirming: () => Confirming, sampleRead: SampleRead) {
     this.reads = new ReadCapture(sampleRead);
@@ -48,9 +52,7 @@ export class SessionCommands {
 
   /** Why the session cannot move to another server; null if nothing here prevents it. */
   get obstacle(): string | null {
-    return this.#unreported.hasSeededRandom
-      ? 'it has set rand_seed1 or rand_seed2'
-      : this.prepared.obstacle;
+    return this.prepared.obstacle;
   }
 
   get record(): CommandRecord {
@@ -59,7 +61,7 @@ export class SessionCommands {
       statementsOnServer: this.prepared.countOnServer,
       commands: this.#option === null ? [] : [this.#option],
       variableNames: this.variables.names,
-      untrackedCalls: [...(this.#unreported.untrackedCalls ?? [])],
+      untrackedCalls: [...this.#unreported.reportedVariables],
       mayHaveNamedObjects: this.#unreported.mayHaveNamedObjects,
       mayHaveSavepoint: this.#unreported.mayHaveSavepoint,
       mayHaveSetTransaction: this.#unreported.mayHaveSetTransaction,
@@ -71,8 +73,15 @@ export class SessionCommands {
     if (this.#lost === null || this.latest.kind === 'none') return false;
     // Later statements of the command ask about the first one, unless that keeps the diagnostics.
     const text = this.#isWhole && this.latest.kind !== 'other' ? this.#text : null;
-    const asking = text === null ? (this.prepared.namedPacket ?? run.bytes) : firstStatement(text);
-    return asksAboutPreviousStatement(asking, this.#lost);
+    const asking = text === null ? this.prepared.namedPacket : firstStatement(text);
+    return asksAboutPreviousStatement(asking ?? this.#withTail(run), this.#lost);
+  }
+
+  /** A large command comes in runs, which can end inside a name. */
+  #withTail({ bytes }: Run): Uint8Array {
+    const joined = concatBytes([this.#tail, bytes]);
+    this.#tail = joined.slice(-tailBytes);
+    return joined;
   }
 
   /** The command under way is what a pool sends when a connection comes back. */
@@ -115,6 +124,7 @@ export class SessionCommands {
     if (text !== null && (kind === 'set' || kind === 'other'))
       this.#asksForGtids = asksForGtids(fromLatin1(text)) ?? this.#asksForGtids;
     this.#isWhole = run.isLast;
+    if (this.#lost !== null) this.#tail = new Uint8Array();
     this.#code = run.code;
     this.#text = text;
     return this.steps.begin({ code: run.code, kind, text }, before);

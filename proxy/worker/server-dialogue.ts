@@ -16,6 +16,7 @@ import {
   type SessionChoices,
 } from '../../mysql-bridge/server/client/log-in.ts';
 import type { Dialogue } from '../core/move/system-variables.ts';
+import { isWatched } from '../core/move/watched-variables.ts';
 import { payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
 import { classifyCommand, type ResponseShape } from '../core/wire/command-table.ts';
 import { ResponseStream } from '../core/wire/response-stream.ts';
@@ -46,12 +47,19 @@ export class ServerDialogue implements BackendEvents {
   #isLost = false;
   #isLoggingIn = false;
   #isGreeted = false;
+  #hasWatchedReport = false;
 
   /** Takes over the events of `backend`. */
   constructor(backend: Backend, capabilities: number) {
     this.#backend = backend;
     this.#capabilities = capabilities;
-    this.#response = new ResponseStream(capabilities);
+    this.#response = new ResponseStream(capabilities, {
+      onChange: (change) => {
+        this.#hasWatchedReport ||= isWatched(change);
+      },
+      onCommit: () => undefined,
+      wantsGtids: () => true,
+    });
     backend.events = this;
     backend.socket.resume();
   }
@@ -119,6 +127,11 @@ export class ServerDialogue implements BackendEvents {
   /** The transaction state in the server's latest response. */
   get inTransaction(): boolean {
     return this.#response.inTransaction;
+  }
+
+  /** The server has reported a change of one of `core/move/watched-variables.ts`. */
+  get hasWatchedReport(): boolean {
+    return this.#hasWatchedReport;
   }
 
   /** Runs the statements that a script yields, and gives it their rows or their errors. */

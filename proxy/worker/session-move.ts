@@ -165,6 +165,9 @@ export class SessionMove implements QueuedMove {
     // An error has no status, so it can hide a transaction that a procedure has begun.
     if (dialogue.inTransaction) return 'it has an open transaction';
     await dialogue.run(beginTransaction());
+    // Only an OK carries reports, so a query or a failed statement can leave some behind.
+    if (dialogue.hasWatchedReport)
+      return 'its last statement has set a seed of RAND(), innodb_strict_mode or session tracking';
     const holdings = await this.#host.main.ask('holdings', record.connectionId);
     const state = await dialogue.run(readState({ ...previous, environment, holdings, record }));
     if (typeof state === 'string' || !this.#isReader) return state;

@@ -13,6 +13,7 @@ import { eventually } from '../support/eventually.ts';
 import { mustReach } from '../support/must-reach.ts';
 import { isDead, kill, lifeOf } from '../support/processes.ts';
 import '../support/property-seed.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import {
@@ -206,13 +207,85 @@ test('sessions move although one has used up max_prepared_stmt_count, and may as
     expect(await answerTo(session, after, 0), after).toContain(answer);
 });
 
+/** An account that may set `innodb_strict_mode`, and the programs of its schema. */
+async function createClerk(): Promise<typeof shop> {
+  await using root = await connectRoot(cluster.node((await cluster.leader()).node));
+  for (const sql of [
+    'CREATE DATABASE IF NOT EXISTS kept',
+    'CREATE TABLE IF NOT EXISTS kept.t (id SERIAL PRIMARY KEY)',
+    `CREATE USER IF NOT EXISTS clerk IDENTIFIED BY '${shop.password}'`,
+    'GRANT ALL ON kept.* TO clerk',
+    'GRANT SESSION_VARIABLES_ADMIN ON *.* TO clerk',
+  ])
+    await root.query(sql);
+  return { ...shop, user: 'clerk' };
+}
+
+test('state that stored programs and dynamic SQL set or read moves, or its session ends', async () => {
+  await using stack = new AsyncDisposableStack();
+  const clerk = await createClerk();
+  await stack.use(await logIn(portOf(0), clerk)).query(`USE kept;
+    CREATE PROCEDURE skips() BEGIN IF FALSE THEN DELETE FROM t; END IF; SELECT ROW_COUNT(); END;
+    CREATE PROCEDURE diagnoses() BEGIN GET DIAGNOSTICS @n = ROW_COUNT; SELECT @n; END;
+    CREATE PROCEDURE dynamic() BEGIN PREPARE s FROM 'SELECT ROW_COUNT()'; EXECUTE s; DROP PREPARE s; END;
+    CREATE PROCEDURE relaxes() SET innodb_strict_mode = OFF;
+    CREATE FUNCTION seed() RETURNS INT NO SQL BEGIN SET rand_seed1 = 1, rand_seed2 = 2; RETURN 0; END`);
+  const [insert, untrack] = [
+    'INSERT INTO t VALUES (), ()',
+    "SET session_track_system_variables = ''",
+  ];
+  const [random, strict] = ['SELECT RAND(), RAND()', 'SELECT @@innodb_strict_mode'];
+  const trials = [];
+  for (const { before, read, moves } of [
+    { before: [insert], read: 'CALL skips()', moves: false },
+    { before: [insert], read: 'CALL diagnoses()', moves: false },
+    { before: [insert], read: 'CALL dynamic()', moves: false },
+    { before: ['SET rand_seed1 = 900000000000, rand_seed2 = 7'], read: random, moves: true },
+    { before: ['DO seed()', random], read: random, moves: true },
+    { before: [untrack, 'DO seed()'], read: random, moves: true },
+    { before: ['SELECT seed()'], read: random, moves: false },
+    { before: ['CALL relaxes()'], read: strict, moves: true },
+    { before: [untrack], read: strict, moves: true },
+    { before: [untrack, 'CALL relaxes()'], read: strict, moves: false },
+  ])
+    for (const number of [0, 1, 2]) {
+      const session = stack.use(await logIn(portOf(number), clerk));
+      for (const sql of ['USE kept', ...before]) await session.query(sql);
+      const unmoved = await answerTo(session, read, number);
+      for (const sql of before) await session.query(sql);
+      trials.push({ session, read, before, allowed: moves ? [unmoved] : [unmoved, ended] });
+    }
+
+  for (const _ of [1, 2])
+    expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
+
+  for (const { session, read, before, allowed } of trials)
+    expect.soft(allowed, `${before}; ${read}`).toContain(await answerTo(session, read, 0));
+});
+
+test('a session that its pool has reset does not take innodb_strict_mode from the former primary', async () => {
+  const clerk = await createClerk();
+  // Behind this many idle sessions, a move begins only after the former primary has the settings
+  // of a replica.
+  await using crowd = new AsyncDisposableStack();
+  for (let count = 0; count < 800; count += 1) crowd.use(await logIn(portOf(0), clerk));
+  await using session = await logIn(portOf(0), clerk);
+  await session.reset();
+
+  expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
+
+  expect((await session.query('SELECT @@innodb_strict_mode AS strict'))[0]).toEqual([
+    { strict: 1 },
+  ]);
+});
+
 test('transfer counts the sessions, and each one that ends is logged', async () => {
   await using stack = new AsyncDisposableStack();
   const logged = () =>
     cluster.nodes
       .flatMap(({ id }) => cluster.logOf(id))
       .filter((event) => JSON.stringify(event).includes('session-not-moved')).length;
-  const states = [`SET @${'日'.repeat(60)} = 1`, 'DO GET_LOCK(UUID(), 0)', 'SET rand_seed1 = 1'];
+  const states = [`SET @${'日'.repeat(60)} = 1`, 'DO GET_LOCK(UUID(), 0)', "PREPARE s FROM 'DO 0'"];
   for (const sql of states)
     for (const number of [0, 1, 2]) await stack.use(await connect(number)).query(sql);
   const loggedBefore = logged();

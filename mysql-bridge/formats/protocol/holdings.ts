@@ -32,9 +32,10 @@ export interface SessionEnvironment {
   readonly programVariables: readonly string[];
   /** The routines, views and tables with triggers that may ask about the previous statement. */
   readonly backwardPrograms: readonly string[];
-  /** The programs that may set the seed of RAND(). */
-  readonly seedingPrograms: readonly string[];
 }
+
+/** Stands for all `backwardPrograms` if there are too many to list. No program has this name. */
+export const anyProgram = '* ';
 
 /** One session waits for a lock of another. Both are connection ids; a background thread has 0. */
 export interface LockWait {

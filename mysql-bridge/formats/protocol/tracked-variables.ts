@@ -1,7 +1,7 @@
 /**
  * The session variables whose changes a node's server reports in its OK packets. The first five are
  * MySQL's default. The proxy needs the others to read SQL as the server does, to know the isolation
- * level and whether a session can move, and to notice the settings of
+ * level and what a moving session has set, and to notice the settings of
  * `proxy/core/guard/session-settings.ts`, and the end of its reports, however they were changed.
  */
 export const trackedVariables: readonly string[] = [
@@ -19,6 +19,7 @@ export const trackedVariables: readonly string[] = [
   'div_precision_increment',
   'innodb_ft_enable_stopword',
   'innodb_ft_user_stopword_table',
+  'innodb_strict_mode',
   'session_track_gtids',
   'session_track_system_variables',
 ];

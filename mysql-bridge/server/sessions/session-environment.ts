@@ -1,8 +1,9 @@
 import { escape as quote } from 'mysql2';
-import type { SessionEnvironment } from '../../formats/protocol/holdings.ts';
+import { anyProgram, type SessionEnvironment } from '../../formats/protocol/holdings.ts';
 import { variableNamesIn } from '../../formats/protocol/variable-names.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
+import { readsPreviousRowCount } from './previous-row-count.ts';
 
 /**
  * At most this many stored programs are read. If a session has a user variable that only an unread
@@ -29,25 +30,20 @@ const programsWhere = (condition: string): string => `
       FROM information_schema.VIEWS WHERE TABLE_SCHEMA <> 'sys') AS programs
   WHERE ${condition} LIMIT ${programsMax}`;
 
-const rowCount = /\brow_count\s*\(/i;
-const setsRowCount = /\b(?:insert|update|delete|replace|execute)\b/i;
-
 /** Reads what a switchover must know about a server to read the state of its sessions. */
 export async function readEnvironment(
   query: (sql: string) => Promise<readonly SqlRow[]>,
 ): Promise<SessionEnvironment> {
   const defaults = await query(defaultsSql);
-  const programs = await query(
-    programsWhere(
-      "body LIKE '%@%' OR LOWER(body) LIKE '%row_count%' OR LOWER(body) LIKE '%rand_seed%'",
-    ),
-  );
+  const programs = await query(programsWhere("body LIKE '%@%'"));
+  const counting = await query(programsWhere("LOWER(body) LIKE '%row_count%'"));
+  const backward = counting.filter((row) => readsPreviousRowCount(textOf(row, 'body')));
   const login = await query('SELECT @@GLOBAL.init_connect AS body');
   return {
     defaults: new Map(defaults.map((row) => [textOf(row, 'name'), textOf(row, 'value')])),
     programVariables: variablesOf([...login, ...programs]),
-    backwardPrograms: await withCallers(programs.filter(readsPreviousRowCount), query),
-    seedingPrograms: await withCallers(programs.filter(setsSeed), query),
+    backwardPrograms:
+      counting.length < programsMax ? await withCallers(backward, query) : [anyProgram],
   };
 }
 
@@ -57,11 +53,15 @@ async function withCallers(
   query: (sql: string) => Promise<readonly SqlRow[]>,
 ): Promise<readonly string[]> {
   const names = new Set<string>();
-  for (let found = programs; found.length > 0 && names.size < programsMax;) {
+  for (let found = programs; found.length > 0;) {
     const added = found.map((row) => textOf(row, 'name'));
     for (const name of added) names.add(name);
-    const mentions = added.map((name) => `INSTR(LOWER(body), ${quote(name.toLowerCase())})`);
+    // A quote in a name is doubled where the name is quoted.
+    const mentions = added.map(
+      (name) => `INSTR(LOWER(body), ${quote(name.toLowerCase().replace(/[`"].*/s, ''))})`,
+    );
     const callers = await query(programsWhere(mentions.join(' OR ')));
+    if (names.size + callers.length >= programsMax) return [anyProgram];
     found = callers.filter((row) => !names.has(textOf(row, 'name')));
   }
   return [...names];
@@ -70,15 +70,4 @@ async function withCallers(
 function variablesOf(programs: readonly SqlRow[]): readonly string[] {
   const names = programs.flatMap((row) => variableNamesIn(textOf(row, 'body'), 'anywhere'));
   return [...new Set(names)].slice(0, namesMax);
-}
-
-function setsSeed(program: SqlRow): boolean {
-  return /rand_seed[12]/i.test(textOf(program, 'body'));
-}
-
-/** The program calls ROW_COUNT() before it has finished a write of its own. */
-function readsPreviousRowCount(program: SqlRow): boolean {
-  const body = textOf(program, 'body');
-  const at = body.search(rowCount);
-  return at >= 0 && !setsRowCount.test(body.slice(0, body.lastIndexOf(';', at) + 1));
 }

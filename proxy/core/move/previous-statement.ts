@@ -1,4 +1,5 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
+import { anyProgram } from '../../../mysql-bridge/formats/protocol/holdings.ts';
 import { SqlLexer } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 
 // Handles queries about the previous statement after a session has moved. FOUND_ROWS() is restored.
@@ -29,7 +30,15 @@ export interface LostDiagnostics {
 export function asksAboutPreviousStatement(text: Uint8Array, lost: LostDiagnostics): boolean {
   const sql = fromUtf8(text).toLowerCase();
   if (asksForRowCount.test(sql) || (lost.hadWarnings && asksForWarnings.test(sql))) return true;
-  return lost.programs.some((name) => hasWord(sql, name.toLowerCase()));
+  return lost.programs.some((name) => name === anyProgram || mayName(sql, name.toLowerCase()));
+}
+
+/** Quotes are doubled in a name, and other characters than ASCII depend on the character set. */
+function mayName(sql: string, name: string): boolean {
+  if (sql.includes('\ufffd') && /\P{ASCII}/u.test(name)) return true;
+  return [name, name.replaceAll('`', '``'), name.replaceAll('"', '""')].some((spelling) =>
+    hasWord(sql, spelling),
+  );
 }
 
 /** Returns the whole text if the end of its first statement depends on the SQL mode. */

@@ -9,6 +9,7 @@ import { foundRowsMax } from './previous-statement.ts';
 import { nextTransaction, type SessionState } from './session-state.ts';
 import { type Dialogue, readValues, type Setting, variablesToCarry } from './system-variables.ts';
 import { readUserVariables } from './user-variables.ts';
+import { readSeeds, withStrictMode } from './watched-variables.ts';
 
 // Reads the state of an idle session without locks from the server that it leaves. The three
 // scripts run in the order of this file, and the session is of no use afterwards.
@@ -44,13 +45,9 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
   const obstacle = holdingsObstacle(holdings, record);
   if (obstacle !== null) return obstacle;
   if (foundRows > foundRowsMax) return `its last query found more than ${foundRowsMax} rows`;
-  if (
-    environment.seedingPrograms.some((name) => record.untrackedCalls.includes(name.toLowerCase()))
-  )
-    return 'it has called a procedure that sets rand_seed1 or rand_seed2';
   const values = yield* readValues();
-  const variables = variablesToCarry(values, environment.defaults);
-  if (typeof variables === 'string') return `the value of ${variables} cannot be carried over`;
+  const plain = variablesToCarry(values, environment.defaults);
+  if (typeof plain === 'string') return cannotCarry(plain);
 
   yield 'SET NAMES utf8mb4, sql_select_limit = DEFAULT';
   const [[account = '', schema = '', roles = '', insertId = '', timestamp] = []] =
@@ -58,6 +55,11 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
   // Two equal readings of `timestamp` mean that the session has set it.
   if (Number(timestamp) === Number(values.get('timestamp')) || values.get('insert_id') !== '0')
     return 'it has set timestamp or insert_id';
+  const watched = { reported: record.untrackedCalls, values, defaults: environment.defaults };
+  const variables = yield* withStrictMode(plain, watched);
+  if (variables === null) return cannotCarry('innodb_strict_mode');
+  const seeds = yield* readSeeds(watched);
+  if (seeds === null) return cannotCarry('rand_seed1');
   if (variables.changed.some(isTracing)) return 'it collects profiles or optimizer traces';
   if (yield* mayHaveSavepoint(record, values)) return 'it may have a savepoint';
   const names = [...record.variableNames, ...environment.programVariables];
@@ -69,7 +71,7 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
     account,
     roles,
     insertId,
-    statements: [...(schema === '' ? [] : [`USE ${quoteName(schema)}`]), ...assignments],
+    statements: [...(schema === '' ? [] : [`USE ${quoteName(schema)}`]), ...assignments, ...seeds],
     variables: { ...variables, changed },
     previous: {
       foundRows,
@@ -78,6 +80,10 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
       backwardPrograms: environment.backwardPrograms,
     },
   };
+}
+
+function cannotCarry(name: string): string {
+  return `the value of ${name} cannot be carried over`;
 }
 
 function isTracing([name, value]: Setting): boolean {

@@ -26,7 +26,7 @@ export interface SessionState {
   /** `CURRENT_ROLE()` and `LAST_INSERT_ID()`. */
   readonly roles: string;
   readonly insertId: string;
-  /** The statements that select the schema and set the user variables, in UTF-8. */
+  /** The statements that select the schema, and set user variables and seeds, in UTF-8. */
   readonly statements: readonly string[];
   /** They are set last, because they change how statements are read. */
   readonly variables: SystemVariables;

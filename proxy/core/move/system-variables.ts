@@ -33,6 +33,7 @@ const neverCarried: ReadonlySet<string> = new Set([
   'gtid_next',
   'gtid_owned',
   'identity',
+  'innodb_strict_mode',
   'insert_id',
   'last_insert_id',
   'max_allowed_packet',
@@ -46,12 +47,6 @@ const neverCarried: ReadonlySet<string> = new Set([
   'warning_count',
 ]);
 
-/**
- * A replica has another default for it, and a session that a pool has reset takes InnoDB's defaults
- * only when it next needs them. Its value is therefore carried only if the session could set it.
- */
-const dependsOnRole = 'innodb_strict_mode';
-
 /** Reads all variables as one value, because hundreds of rows per session slow a switchover. */
 export function* readValues(): Dialogue<Values> {
   const [[json = '{}'] = []] =
@@ -64,8 +59,7 @@ export function* readValues(): Dialogue<Values> {
 /** Returns the name of a variable whose value cannot be carried, if there is one. */
 export function variablesToCarry(values: Values, defaults: Values): SystemVariables | string {
   const own = [...values].filter(([name]) => defaults.has(name) && !neverCarried.has(name));
-  const isChanged = ([name, value]: Setting): boolean =>
-    value !== defaults.get(name) && name !== dependsOnRole;
+  const isChanged = ([name, value]: Setting): boolean => value !== defaults.get(name);
   const changed = own.filter(isChanged);
   const unwritable = changed.find(([, value]) => !isWritable(value));
   if (unwritable !== undefined) return unwritable[0];

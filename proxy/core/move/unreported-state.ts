@@ -1,15 +1,12 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
 import type { StatementKind } from '../statement-kind.ts';
 import type { StateChange } from '../wire/state-report.ts';
+import { isWatched } from './watched-variables.ts';
 
 const maySetSavepoint = /savepoint|call\b|execute\b/i;
 /** MySQL allows PREPARE in no function or trigger, and HANDLER in no stored program. */
 const mayNameObject = /prepare|call|execute|handler/i;
 const setsTransaction = /set(?:\s|\/\*[^*]*\*\/)+transaction\b/i;
-const setsSeed = /\brand_seed[12]`?\s*:?=/i;
-const changesTracking = /session_track_system_variables/i;
-const calledName = /\bcall\b[\s`"]*(?:[\w$]+[`"]?\s*\.[\s`"]*)?([\w$]+)/gi;
-const callsMax = 1000;
 
 export interface AnsweredStatement {
   readonly kind: StatementKind;
@@ -28,22 +25,21 @@ export interface StatementAnswer {
 }
 
 /**
- * State that a session may have, and that cannot be read from its server. Nothing here is restored:
- * a doubt can only end the session.
+ * State that a session may have, and that its server does not show. A doubt can only end the
+ * session, or make the move carry more.
  */
 export class UnreportedState {
   /** Without autocommit, MySQL takes a savepoint before it says that a transaction has begun. */
   mayHaveSavepoint = false;
   /** SET TRANSACTION may be pending. Version 0.2.0 does not report that in a session's state. */
   mayHaveSetTransaction = false;
-  hasSeededRandom = false;
   /** It has sent something that can leave a statement from PREPARE, or an open HANDLER. */
   mayHaveNamedObjects = false;
-  /** The procedures called since `session_track_system_variables` changed; null if it has not. */
-  untrackedCalls: Set<string> | null = null;
+  /** Those of `watched-variables.ts` that the server has reported as set. */
+  readonly reportedVariables: Set<string> = new Set();
 
   report(change: StateChange): void {
-    this.hasSeededRandom ||= change.kind === 'variable' && change.name.startsWith('rand_seed');
+    if (isWatched(change)) this.reportedVariables.add(change.name);
   }
 
   answered({ isWhole, kind, text }: AnsweredStatement, answer: StatementAnswer): void {
@@ -62,24 +58,13 @@ export class UnreportedState {
 
   clear(): void {
     this.#endTransaction();
-    this.hasSeededRandom = false;
     this.mayHaveNamedObjects = false;
-    this.untrackedCalls = null;
+    this.reportedVariables.clear();
   }
 
   #recordText(sql: string): void {
     this.mayHaveNamedObjects ||= mayNameObject.test(sql);
     this.mayHaveSetTransaction ||= setsTransaction.test(sql);
-    this.hasSeededRandom ||= setsSeed.test(sql);
-    if (changesTracking.test(sql)) this.untrackedCalls ??= new Set();
-    if (this.untrackedCalls !== null) this.#recordCalls(sql, this.untrackedCalls);
-  }
-
-  #recordCalls(sql: string, calls: Set<string>): void {
-    for (const [, name = ''] of sql.matchAll(calledName)) {
-      if (calls.size < callsMax) calls.add(name.toLowerCase());
-      else this.hasSeededRandom = true;
-    }
   }
 
   #endTransaction(): void {

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import { ByteWriter, concatBytes } from '../../../../base/bytes.ts';
+import { ByteWriter, concatBytes, latin1 } from '../../../../base/bytes.ts';
 import {
   Capability,
   CommandCode,
   ServerStatus,
 } from '../../../../mysql-bridge/formats/protocol/constants.ts';
+import { anyProgram } from '../../../../mysql-bridge/formats/protocol/holdings.ts';
 import { SessionUnderTest } from '../session-under-test.ts';
 import { command, modern, query, Response } from '../wire.ts';
 
@@ -114,6 +115,26 @@ test.each([
 });
 
 test.each([
+  ['a`b', query('CALL `a``b`()')],
+  ['zählt', command(CommandCode.query, latin1('CALL zählt()'))],
+  [anyProgram, query('SELECT 1')],
+])('a first statement that may run the program "%s" is not executed', (name, asked) => {
+  const session = SessionUnderTest.loggedIn();
+  session.step({ kind: 'arrived', statementIds: [], backwardPrograms: [name] });
+  session.client(asked);
+  expect(session.error?.code).toBe('PROXY_NOT_EXECUTED');
+});
+
+test('ROW_COUNT() is found in a large first statement, wherever its bytes are divided', () => {
+  const asked = query(`DO '${'x'.repeat(2_000_000)}', ROW_COUNT(), 1`);
+  const session = SessionUnderTest.loggedIn();
+  move(session);
+  session.client(asked.subarray(0, -10));
+  session.client(asked.subarray(-10));
+  expect(session.error?.code).toBe('PROXY_NOT_EXECUTED');
+});
+
+test.each([
   ['SHOW WARNINGS', [false, false], undefined],
   ['SHOW WARNINGS', [true, false], 'PROXY_NOT_EXECUTED'],
   ['SELECT ROW_COUNT()', [false], 'PROXY_NOT_EXECUTED'],
@@ -153,7 +174,6 @@ test.each([
     'half of its parameters',
     [command(CommandCode.stmtSendLongData, concatBytes([idBytes(7), Uint8Array.of(0, 0, 1)]))],
   ],
-  ['rand_seed1', [query('SET rand_seed1 = 1')]],
   ['character set', [query('/*!40101 SET NAMES utf8mb4 COLLATE utf8mb4_bin */')]],
 ])('a session cannot move because of %s', (reason, commands) => {
   const session = SessionUnderTest.loggedIn(modern | Capability.sessionTrack);
