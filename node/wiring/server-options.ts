@@ -12,6 +12,7 @@ import type { ClusterSecrets } from '../config/secret-files.ts';
 import { dataPath } from '../directory/layout.ts';
 import { derivePasswordKey } from '../identity/password-key.ts';
 import { derivePassword, deriveServerId } from '../identity/secrets.ts';
+import { uuidPrefixOf } from '../identity/uuid-prefix.ts';
 import { internalUser } from './proxy-options.ts';
 
 /** The rest is for the node, the administrator's reserve, and connections that are ending. */
@@ -52,6 +53,7 @@ export function serverOptions(
     port: config.mysql.port,
     adminPort: config.mysql.adminPort,
     serverId: deriveServerId(config.clusterId, config.node),
+    uuidPrefix: uuidPrefixOf(config),
     account: {
       user: internalUser,
       password: derivePassword(secret, 'mysqld'),

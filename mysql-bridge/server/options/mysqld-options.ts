@@ -20,6 +20,8 @@ export interface MysqldOptions {
   readonly port: number;
   readonly adminPort: number;
   readonly serverId: number;
+  /** The first byte of UUID_SHORT(), below 128. By default it is taken from `serverId`. */
+  readonly uuidPrefix?: number;
   readonly account: InternalAccount;
   /** The file from which the account's password is derived, for error messages. */
   readonly secretFile?: string;

@@ -17,6 +17,7 @@ import type { MySqlVersion } from '../mysql-version.ts';
 import type { MysqldOptions } from '../options/mysqld-options.ts';
 import { chosenOptions } from '../options/option-names.ts';
 import { verifyClientAddresses } from './client-address.ts';
+import { takeServerId } from './uuid-short.ts';
 
 type StartedServer = MysqldOptions & {
   readonly version: MySqlVersion;
@@ -28,6 +29,7 @@ const deadline = { timeoutMs: scaledDeadline(5_000) };
 /** Gives a server that has just begun to answer the settings that no option file can give it. */
 export async function finishStart(connection: SqlConnection, server: StartedServer): Promise<void> {
   const { addressKey, port } = server;
+  await takeServerId(connection, server);
   await configureComponents(connection, server);
   await limitRows(connection, server);
   if (addressKey !== undefined) await verifyClientAddresses(connection, { addressKey, port });

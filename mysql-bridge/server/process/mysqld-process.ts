@@ -65,6 +65,7 @@ import { deathLauncher } from './launcher.ts';
 import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
 import { makeSocketDirectory, removeSocketFiles, socketPathFor } from './socket-path.ts';
 import { AccountsLostError, StartProbe } from './start-probe.ts';
+import { startingServerId } from './uuid-short.ts';
 
 const readyPollMs = 20;
 const repairStopMs = 60_000;
@@ -346,7 +347,7 @@ export class MysqldProcess implements MySqlServer {
   }
 
   async #writeConfig(): Promise<void> {
-    const { tuning, serverId, directory, identity = null } = this.#options;
+    const { tuning, directory, identity = null } = this.#options;
     const text = serverConfig({
       version: this.#version,
       dataDirectory: this.dataDirectory,
@@ -356,7 +357,7 @@ export class MysqldProcess implements MySqlServer {
       pidPath: this.#pidPath,
       port: this.port,
       adminPort: this.adminPort,
-      serverId,
+      serverId: startingServerId(this.#options),
       runAs: runAs(),
       identityPath: await writeIdentity(directory, identity),
       tuning,
