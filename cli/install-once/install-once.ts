@@ -20,11 +20,12 @@ export interface InstallOnceOptions {
 const onceDone = 31001;
 /** The comment of each object of `deploy/once.sql` begins like this. */
 const ownComment = 'binraft: ';
-/** With this line of version 0.6.0 and earlier, a clock that is ahead deletes recent keys. */
-const outdatedLine = 'SET cutoff = UTC_TIMESTAMP(3) - INTERVAL days DAY;';
+/** With these lines of version 0.7.0 and earlier, a wrong clock deletes recent keys. */
+const outdatedLine = /cutoff = UTC_TIMESTAMP\(3\) - INTERVAL|MAX\(used_at\) \+ INTERVAL 2 HOUR/;
 const objectsSql = `
   SELECT 'table' AS kind, TABLE_NAME AS name, TABLE_COMMENT AS comment, NULL AS body
-    FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 'once_keys'
+    FROM information_schema.TABLES
+    WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME IN ('once_keys', 'once_periods')
   UNION ALL SELECT LOWER(ROUTINE_TYPE), LOWER(ROUTINE_NAME), ROUTINE_COMMENT, ROUTINE_DEFINITION
     FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = DATABASE()
   UNION ALL SELECT 'event', LOWER(EVENT_NAME), EVENT_COMMENT, NULL
@@ -71,7 +72,7 @@ async function createMissing(session: Connection): Promise<readonly string[][]> 
     );
   const rows: string[][] = [];
   for (const { kind, name, found, sql } of objects) {
-    const isOutdated = name === 'once_forget' && String(found?.['body']).includes(outdatedLine);
+    const isOutdated = name === 'once_forget' && outdatedLine.test(found?.['body']);
     if (isOutdated) await replaceProcedure(session, name, sql);
     else if (found === undefined) await session.query(sql);
     const state = isOutdated ? 'replaced' : 'unchanged';

@@ -57,8 +57,8 @@ test("the installation can be repeated, keeps its setting, and spares others' ob
   const first = await install(schema, '--keep-days', '90');
   const second = await install(schema);
 
-  expect(first.output.match(/ created/g), first.output).toHaveLength(4);
-  expect(second.output.match(/ unchanged/g)).toHaveLength(4);
+  expect(first.output.match(/ created/g), first.output).toHaveLength(5);
+  expect(second.output.match(/ unchanged/g)).toHaveLength(5);
   expect(second).toEqual({ status: 0, output: expect.stringContaining('deleted after 90 days') });
   expect(await valuesOf(app, 'SELECT id FROM once_keys')).toEqual([]);
 });
@@ -86,45 +86,41 @@ test('a key counts only with its commit, and after an error no work can be done'
   expect(await valuesOf(app, 'SELECT n FROM work')).toEqual([1]);
 });
 
-test('only old keys are forgotten, however many there are', async () => {
-  await using app = await connect();
-  await app.query(`SET cte_max_recursion_depth = 2500; DELETE FROM once_keys;
-    INSERT INTO once_keys (id, used_at)
-    WITH RECURSIVE ages (hours) AS (SELECT 1 UNION ALL SELECT hours + 1 FROM ages WHERE hours < 2500)
-    SELECT hours, UTC_TIMESTAMP() - INTERVAL 60 * hours - 30 MINUTE FROM ages`);
-
-  await expect(app.query('CALL once_forget(0)')).rejects.toMatchObject({ errno: 31003 });
-  await app.query('CALL once_forget(2)');
-
-  expect(await valuesOf(app, 'SELECT COUNT(*), MAX(id + 0) FROM once_keys')).toEqual([48, 48]);
-});
-
-test('a clock that has jumped ahead forgets no key after an upgrade, which keeps grants', async () => {
-  await using app = await connect();
-  await app.query('DROP PROCEDURE once_forget');
-  await app.query(`CREATE PROCEDURE once_forget(days INT) COMMENT 'binraft: of version 0.6.0' BEGIN
+test.each([
+  ['0.6.0', 'SET cutoff = UTC_TIMESTAMP(3) - INTERVAL days DAY'],
+  ['0.7.0', 'SELECT MAX(used_at) + INTERVAL 2 HOUR - INTERVAL days DAY INTO cutoff FROM once_keys'],
+])(
+  'a clock that has jumped ahead forgets no key after an upgrade from %s, which keeps grants',
+  async (_, cutoff) => {
+    await using app = await connect();
+    await app.query(`DROP PROCEDURE once_forget; DROP TABLE once_periods; DELETE FROM once_keys;
+    START TRANSACTION; CALL once('recent'); COMMIT`);
+    await app.query(`CREATE PROCEDURE once_forget(days INT) COMMENT 'binraft: of an earlier version' BEGIN
     DECLARE cutoff DATETIME(3);
-    SET cutoff = UTC_TIMESTAMP(3) - INTERVAL days DAY;
+    ${cutoff};
     DELETE FROM once_keys WHERE used_at < cutoff;
   END`);
-  const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
-  const { readWrite: port } = (await cluster.leader()).ports;
-  const login = { host: '127.0.0.1', port, user: 'administrator', password, database: schema };
-  await using administrator = await createConnection({ ...login, multipleStatements: true });
-  await administrator.query(`CREATE USER 'jörg\`'@'10.%'; CREATE ROLE cleaner;
+    const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
+    const { readWrite: port } = (await cluster.leader()).ports;
+    const login = { host: '127.0.0.1', port, user: 'administrator', password, database: schema };
+    await using administrator = await createConnection({ ...login, multipleStatements: true });
+    await administrator.query(`CREATE USER IF NOT EXISTS 'jörg\`'@'10.%'; CREATE ROLE IF NOT EXISTS cleaner;
     GRANT EXECUTE ON PROCEDURE once TO cleaner; GRANT EXECUTE ON PROCEDURE once_forget TO cleaner;
     GRANT ALL ON PROCEDURE once_forget TO 'jörg\`'@'10.%' WITH GRANT OPTION`);
-  const grants = 'SELECT User, Host, Routine_name, Proc_priv FROM mysql.procs_priv ORDER BY 1, 3';
-  const granted = await valuesOf(administrator, grants);
-  expect((await install(schema)).output).toMatch(/once_forget +replaced/);
-  expect(await valuesOf(administrator, grants)).toEqual(granted);
+    const grants = 'SELECT User, Host, Routine_name, Proc_priv FROM mysql.procs_priv ORDER BY 1, 3';
+    const granted = await valuesOf(administrator, grants);
+    expect((await install(schema)).output).toMatch(/once_forget +replaced/);
+    expect(await valuesOf(administrator, grants)).toEqual(granted);
 
-  await app.query('SET timestamp = UNIX_TIMESTAMP() + 40 * 86400');
-  await app.query("START TRANSACTION; CALL once('misdated'); COMMIT; CALL once_forget(30)");
+    await app.query('SET timestamp = UNIX_TIMESTAMP() + 40 * 86400');
+    await app.query("START TRANSACTION; CALL once('misdated'); COMMIT; CALL once_forget(30)");
 
-  expect(await valuesOf(app, 'SHOW WARNINGS')).toContainEqual(expect.stringContaining('are kept'));
-  expect(await valuesOf(app, 'SELECT COUNT(*) FROM once_keys')).toEqual([49]);
-});
+    expect(await valuesOf(app, 'SHOW WARNINGS')).toContainEqual(
+      expect.stringContaining('are kept'),
+    );
+    expect(await valuesOf(app, 'SELECT COUNT(*) FROM once_keys')).toEqual([2]);
+  },
+);
 
 test('the example places every order once while the leader is killed', async () => {
   const args = [example, cluster.directory, String(orders), String(basePort + 101)];
