@@ -6,6 +6,11 @@ import type { ForwardingFault } from '../cluster/status/node-status.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 const dialTimeoutMs = scaledDeadline(1500);
+/**
+ * A firewall can accept a connection and drop its data. A forwarding port closes a connection that
+ * does not begin with TLS, which shows that this byte has arrived.
+ */
+const probe = Uint8Array.of(0);
 const retryMs = 500;
 /** Fewer failures in a row can be lost packets, or a stall of this node. */
 const failuresMin = 3;
@@ -60,7 +65,7 @@ export class ForwardingWatch {
     this.#tests.set(key, null);
     let failures = 0;
     while (this.#isWatched(path.peer)) {
-      const { kind, reason } = await dial({ host, port: path.port }, dialTimeoutMs);
+      const { kind, reason } = await dial({ host, port: path.port }, dialTimeoutMs, probe);
       if (kind === 'open' || !this.#isWatched(path.peer)) break;
       failures += 1;
       if (failures >= failuresMin) this.#tests.set(key, { ...path, reason });

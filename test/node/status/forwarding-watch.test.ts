@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { SystemClock } from '../../../base/clock.ts';
 import { dialPort } from '../../../base/dial-port.ts';
 import { ForwardingWatch } from '../../../node/status/forwarding-watch.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
@@ -53,11 +54,42 @@ test.each(['open', 'down'] as const)('a fault ends as soon as the peer is %s', a
   expect(await faultsAfter(['blocked', 'blocked', 'blocked', last])).toEqual([0, 0, 1, 0]);
 });
 
-// docs/known-issues.md, "Networks".
-test.fails('a port that accepts connections and drops their data does not count as open', async () => {
-  await using server = createServer((socket) => socket.on('error', () => undefined).resume());
+/** Watches a port that does this with the first bytes, until it passes or has a fault. */
+async function faultsBehind(
+  onData: (socket: Socket) => void,
+  waitMs = 60_000,
+): Promise<readonly string[]> {
+  await using server = createServer((socket) =>
+    socket.on('error', () => undefined).on('data', () => onData(socket)),
+  );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
+  const decided = Promise.withResolvers<void>();
+  const watch = new ForwardingWatch({
+    members: [{ ...member, host: '127.0.0.1', forwardReadWritePort: port }],
+    peers: () => [{ id: 'n2', kind: 'voter', isConnected: true } as RaftStatus['peers'][number]],
+    dial: async (at, _timeoutMs, probe) => {
+      if (at.port !== port) return { port: at.port, kind: 'open', reason: '' };
+      const answer = await dialPort(at, waitMs, probe);
+      if (answer.kind === 'open') decided.resolve();
+      return answer;
+    },
+    onChange: decided.resolve,
+    clock: new SystemClock(),
+  });
+  watch.check();
+  await decided.promise;
+  watch.close();
+  return watch.faults.map(({ reason }) => reason);
+}
 
-  expect((await dialPort({ host: '127.0.0.1', port }, 60_000)).kind).not.toBe('open');
+test('a port that accepts connections and drops their data does not count as open', async () => {
+  expect(await faultsBehind(() => undefined, 100)).toEqual(['no answer']);
 });
+
+test.each(['destroy', 'resetAndDestroy'] as const)(
+  'a port that reacts with %s is open',
+  async (how) => {
+    expect(await faultsBehind((socket) => socket[how]())).toEqual([]);
+  },
+);
