@@ -23,6 +23,8 @@ export const boxPaths = {
   machineRoot: '/run/tools/machine',
   /** MySQL 8.4 and its clients. */
   mysql: '/run/tools/mysql',
+  /** Stands in for MySQL 9.7, of which conda-forge has no build. */
+  mysql9: '/run/tools/mysql-9',
   /** Packages that a host may install. */
   hostTools: '/run/tools/host-tools',
   networkPlugins: '/run/tools/debian/usr/lib/cni',

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Usage: install.sh CACHE [--virtual-machine]
-# Installs Kubernetes, Docker, MySQL 8.4 and a Debian root file system in CACHE, unless they are
+# Installs Kubernetes, Docker, MySQL and a Debian root file system in CACHE, unless they are
 # there already. The option adds QEMU and a root with a kernel. Needs Debian 12, root and micromamba.
 set -euo pipefail
 cache=$1
@@ -59,6 +59,7 @@ cached debian unpack_debian containerd containernetworking-plugins docker.io run
 cached conda from_conda kubernetes-{server,node,client}=1.34.3 etcd=3.4.16 coredns=1.8.4 \
   kubernetes-helm=3.19.0 docker-compose minio-server
 cached mysql from_conda mysql-server=8.4.0 mysql-client=8.4.0
+cached mysql-9 from_conda mysql-server=9.6.0 mysql-client=9.6.0
 cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy,libaio1,libatomic1,libnuma1,\
 libncurses6,openssl,xz-utils,prometheus,prometheus-alertmanager,rpm
 cached host-tools download_for_root needrestart rsyslog

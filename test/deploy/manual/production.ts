@@ -98,7 +98,7 @@ async function whileWaiting(
 
 async function boot(): Promise<void> {
   cpSync(boxPaths.release, files, { recursive: true });
-  await run(['tar', '-cf', `${files}/mysql-8.4.0.tar`, '-C', boxPaths.mysql, '.']);
+  await run(['tar', '-cf', `${files}/mysql-9.7.0.tar`, '-C', boxPaths.mysql9, '.']);
   for (const host of [...nodes, application]) await host.boot(files, { isBare: true });
   await application.shell('systemctl unmask haproxy prometheus prometheus-alertmanager');
 }
