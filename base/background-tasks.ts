@@ -81,6 +81,13 @@ const loggedState = {
     wakesOn: ['change'],
     subject: 'the check of histograms',
   },
+  /** Primary only. It hurries during a search, which takes a small part of each period. */
+  refusedForms: {
+    everyMs: 1000,
+    restMs: 10_000,
+    wakesOn: ['change'],
+    subject: 'the check of triggers, functions and tables',
+  },
   /** It hurries on a primary that has the table of a move, because a move reports in rows. */
   move: {
     everyMs: 2000,

@@ -75,6 +75,7 @@ export type ProxyBackend = Pick<
   | 'readAccounts'
   | 'readHoldings'
   | 'readPasswordKey'
+  | 'reviewDefinitions'
   | 'serverSocket'
   | 'onReads'
   | 'onStatement'

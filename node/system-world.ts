@@ -19,6 +19,7 @@ import { DumpClient } from '../mysql-bridge/server/client/dump-client.ts';
 import { openMysql2Session } from '../mysql-bridge/server/connection/mysql2-session.ts';
 import { bytesBelow, freeBytesOf } from '../mysql-bridge/server/disk/data-directory.ts';
 import { MysqldProcess } from '../mysql-bridge/server/process/mysqld-process.ts';
+import { SchemaWatch } from '../mysql-bridge/server/schema/schema-watch.ts';
 import { EventManager } from '../mysql-bridge/server-state/events/event-manager.ts';
 import { HistogramManager } from '../mysql-bridge/server-state/histograms/histogram-manager.ts';
 import { SettingsManager } from '../mysql-bridge/server-state/settings/settings-manager.ts';
@@ -100,6 +101,7 @@ export function systemWorld(clock: Clock): World {
     localhostSocket: (server) => server.socketPath,
     takeInventory: (ages) => ages.takeInventory(),
     createMoveWatch: (options) => new MoveWatch(options),
+    createSchemaWatch: (options) => new SchemaWatch(options),
     createExaminer: (options) => new MySqlExaminer(options),
     stateFile,
     findPrimaryService,

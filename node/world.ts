@@ -26,6 +26,10 @@ import type { AppAccount } from '../mysql-bridge/server/accounts/app-account.ts'
 import type { OpenSqlSession } from '../mysql-bridge/server/connection/sql-session.ts';
 import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
 import type { MysqldOptions } from '../mysql-bridge/server/options/mysqld-options.ts';
+import type {
+  SchemaWatch,
+  SchemaWatchOptions,
+} from '../mysql-bridge/server/schema/schema-watch.ts';
 import type { EventManagerParts } from '../mysql-bridge/server-state/events/event-manager.ts';
 import type { SettingsManagerOptions } from '../mysql-bridge/server-state/settings/settings-manager.ts';
 import type { WarmingSessions } from '../mysql-bridge/server-state/warming/warming-sessions.ts';
@@ -140,6 +144,8 @@ export interface World {
   takeInventory?(ages: TablespaceAges): Promise<void>;
   /** Without it the status says nothing about the move of a database into the cluster. */
   readonly createMoveWatch?: (options: MoveWatchOptions) => MoveWatch;
+  /** Without it no form of a schema is refused, or named in the status. */
+  readonly createSchemaWatch?: (options: SchemaWatchOptions) => SchemaWatch;
   /** Null unless the node with this `node.yaml` keeps a Service of Kubernetes at the leader. */
   findPrimaryService?(configFile: string | null): ReadService | null;
   /** Without it the zones of unreachable members are forgotten at a restart. */

@@ -34,6 +34,7 @@ const readUtf16: TextReader = (bytes, start, end) =>
 
 const readers = new Map<string, TextReader | null>([
   ['binary', null],
+  ['utf8', readUtf8],
   ['utf8mb3', readUtf8],
   ['utf8mb4', readUtf8],
   ['ucs2', readUtf16],
@@ -50,7 +51,11 @@ const readers = new Map<string, TextReader | null>([
 
 /** Null for the character set `binary`. Throws `BytesError` for an unknown collation. */
 export function textReaderOf(collation: number): TextReader | null {
-  const name = characterSetOf(collation);
+  return textReaderNamed(characterSetOf(collation));
+}
+
+/** `name` is one that the server has for a character set. Null for `binary`. */
+export function textReaderNamed(name: string): TextReader | null {
   if (!readers.has(name))
     readers.set(name, characterReader(multiByte[name] ?? (() => 1), converterOf(name)));
   return readers.get(name) ?? null;

@@ -1,6 +1,11 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
-import { SqlLexer, type SqlToken, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import {
+  type SqlDialect,
+  SqlLexer,
+  type SqlToken,
+  unquoted,
+} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { type GuardContext, Statement } from './statement.ts';
@@ -44,7 +49,17 @@ export class DefinitionCollector {
     return this.#state === 'reading' && this.#part.length < partTokensMax;
   }
 
-  /** Empty if the command only drops objects, or defines none. */
+  /** The definitions of a whole command, also if it only drops objects. */
+  static of(text: Uint8Array, dialect: SqlDialect): readonly string[] {
+    const context = { access: 'read-write', schema: '', isLoadingDump: false } as const;
+    const collector = new DefinitionCollector(() => {
+      return { ...context, dialect, reservedUsers: [], variables: new Map() };
+    });
+    collector.#read(text);
+    return collector.#statements;
+  }
+
+  /** Empty if the command defines nothing, and only drops whole objects. */
   get statements(): readonly string[] {
     return this.#definesAnything ? this.#statements : [];
   }
@@ -103,16 +118,23 @@ export class DefinitionCollector {
     if (verb === 'prepare') this.#readPrepared(head.tokens.slice(3));
     else if (verb === 'use' || (reviewedKinds.test(head.kind) && head.word(1) !== 'temporary')) {
       this.#statements.push(text);
-      this.#definesAnything ||= verb !== 'use' && verb !== 'drop';
+      // The index may be the only key of its table.
+      this.#definesAnything ||= verb === 'drop' ? head.kind === 'index' : verb !== 'use';
     }
   }
 
   /** Reads the text of `PREPARE name FROM 'text'`. */
   #readPrepared([text]: readonly SqlToken[]): void {
-    if (text?.kind !== 'text' && text?.kind !== 'either') return;
-    const lexer = new SqlLexer((token, _start, _end, written) => this.take(token, written));
+    if (text?.kind === 'text' || text?.kind === 'either') this.#read(latin1(unquoted(text)));
+  }
+
+  #read(text: Uint8Array): void {
+    const lexer = new SqlLexer((token, _start, _end, written) => {
+      this.take(token, written);
+      lexer.isSkipping = this.#state === 'ignoring';
+    });
     lexer.dialect = this.#context().dialect;
-    lexer.push(latin1(unquoted(text)));
+    lexer.push(text);
     lexer.end();
     this.end();
   }

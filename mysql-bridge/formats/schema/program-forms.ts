@@ -1,0 +1,145 @@
+import { type TableName, tableSql } from '../sql/table-sql.ts';
+import {
+  type IndexFacts,
+  isSameTable,
+  type ObjectUse,
+  objectKey,
+  type ProgramFacts,
+  referencesTo,
+  type SchemaCatalog,
+  type TableFacts,
+} from './catalog.ts';
+import { addKeySql, isKeyless, labelOf, type RefusedForm } from './refused-form.ts';
+
+// The forms that are found in a trigger or a function, which run inside another statement.
+// DESIGN.md says what MySQL does with each.
+
+export function programForms(root: ProgramFacts, catalog: SchemaCatalog): readonly RefusedForm[] {
+  const called = reachable([root], labelOf, ({ uses }) =>
+    uses.flatMap((use) => (use.verb === 'call' && catalog.program('procedure', use)) || []),
+  );
+  const who = (program: ProgramFacts): string =>
+    program === root ? 'it' : `it calls ${labelOf(program)}, which`;
+  const dropped = { object: root, removal: `DROP ${root.kind.toUpperCase()} ${tableSql(root)}` };
+  const forms: RefusedForm[] = [];
+  const rollsBack = called.find(({ rollsBackToSavepoint }) => rollsBackToSavepoint);
+  if (rollsBack !== undefined)
+    forms.push({
+      kind: 'rollback-to-savepoint',
+      ...dropped,
+      reason: `${who(rollsBack)} runs ROLLBACK TO, so MySQL would keep rows of a failed statement without logging them`,
+      instead: 'use SIGNAL, or use the savepoint in a procedure that only clients call',
+    });
+  const defines = called.find(({ definesTemporaryTable }) => definesTemporaryTable);
+  if (defines !== undefined)
+    forms.push({
+      kind: 'temporary-table',
+      ...dropped,
+      reason: `${who(defines)} creates or drops a temporary table, so MySQL would log the rows of a failed statement`,
+      instead: 'create the table beforehand and empty it with DELETE, or use a WITH clause',
+    });
+  const hiding = called.filter(({ hidesErrors }) => hidesErrors);
+  const failing = catalog.settings.hasNativeCascades ? failingCascade(hiding, catalog) : null;
+  if (failing !== null)
+    forms.push({
+      kind: 'hidden-cascade-error',
+      ...dropped,
+      reason: `its handler can hide an error of an indexed expression in a cascade to ${labelOf(failing)}, and MySQL would not log the deleted rows`,
+      instead: 'handle only the error numbers that you expect, or index a STORED column',
+    });
+  return [...forms, ...changedParentKey(root, catalog)];
+}
+
+/** A table whose indexed expression can fail when a delete of these programs cascades to it. */
+function failingCascade(
+  programs: readonly ProgramFacts[],
+  catalog: SchemaCatalog,
+): TableFacts | null {
+  const cascade = (parent: TableName): readonly TableFacts[] =>
+    referencesTo(parent, catalog).flatMap(({ child, key }) =>
+      key.onDelete === 'cascade' ? [child] : [],
+    );
+  const uses = effectsOf(
+    programs.flatMap((one) => one.uses),
+    catalog,
+  );
+  const children = uses.flatMap((use) => (use.verb === 'delete' ? cascade(use) : []));
+  const reached = reachable(children, labelOf, cascade);
+  return reached.find((table) => table.indexes.some((index) => canFail(index, table))) ?? null;
+}
+
+/** A virtual column has a type of its own, into which its value may not fit. */
+function canFail(index: IndexFacts, table: TableFacts): boolean {
+  const operands = index.expressions.flatMap(({ names }) => names);
+  return (
+    index.expressions.some(({ isPlain }) => !isPlain) ||
+    table.columns.some(({ name, isText, isVirtual }) =>
+      operands.includes(name) ? isVirtual || !isText : isVirtual && index.columns.includes(name),
+    )
+  );
+}
+
+/** Only these programs run between the read of a row and its change. */
+function changedParentKey(root: ProgramFacts, catalog: SchemaCatalog): readonly RefusedForm[] {
+  const { firing } = root;
+  if (firing !== null && (!firing.isBefore || firing.event === 'insert')) return [];
+  const cascade = (parent: TableName, assigned: readonly string[] = []): readonly KeyChange[] =>
+    referencesTo(parent, catalog).flatMap(({ child, key }) => {
+      const columns = key.columns.filter((_, at) => assigned.includes(key.parentColumns[at] ?? ''));
+      return key.onUpdate === 'cascade' && columns.length > 0 ? [{ child, columns }] : [];
+    });
+  // A function that the program calls has this form itself.
+  const writes = effectsOf(root.uses, catalog, ({ verb }) => verb !== 'read');
+  const keyless = reachable(
+    writes.flatMap((use) => (use.verb === 'update' ? cascade(use, use.columns) : [])),
+    (one) => `${labelOf(one.child)} ${one.columns}`,
+    (one) => cascade(one.child, one.columns),
+  )
+    .map((one) => one.child)
+    .find((one) => isKeyless(one) && isSameTable(one, firing?.table ?? one, catalog.settings));
+  if (keyless === undefined) return [];
+  const reason = `it changes a key that cascades to ${labelOf(keyless)}, which has no key, so the log does not say which of its rows have changed`;
+  const instead = 'give that table a primary key';
+  return [
+    { kind: 'changed-parent-key', object: root, reason, instead, removal: addKeySql(keyless) },
+  ];
+}
+
+interface KeyChange {
+  readonly child: TableFacts;
+  readonly columns: readonly string[];
+}
+
+/** These uses, and those of the procedures, functions, triggers and views that they lead to. */
+function effectsOf(
+  uses: readonly ObjectUse[],
+  catalog: SchemaCatalog,
+  isFollowed: (use: ObjectUse) => boolean = () => true,
+): readonly ObjectUse[] {
+  const keyOf = (use: ObjectUse): string =>
+    `${use.verb} ${use.columns} ${objectKey('table', use, catalog.settings)}`;
+  return reachable(uses, keyOf, (use) => {
+    if (!isFollowed(use)) return [];
+    if (use.verb === 'call') return catalog.program('procedure', use)?.uses ?? [];
+    const inView = catalog.program('view', use)?.uses ?? [];
+    if (use.verb === 'read') return [...inView, ...(catalog.program('function', use)?.uses ?? [])];
+    const fired = catalog.triggers(use).filter(({ firing }) => firing?.event === use.verb);
+    // A view can rename columns, so an update of it may assign any that it mentions.
+    const mentioned = inView.map(({ name }) => name.toLowerCase());
+    const columns = use.verb === 'update' ? { columns: mentioned } : {};
+    const written = inView.map((one) => ({ ...one, verb: use.verb, ...columns }));
+    return [...inView, ...written, ...fired.flatMap((trigger) => trigger.uses)];
+  });
+}
+
+function reachable<Item>(
+  starts: readonly Item[],
+  keyOf: (item: Item) => string,
+  next: (item: Item) => readonly Item[],
+): readonly Item[] {
+  const found = new Map(starts.map((item) => [keyOf(item), item]));
+  // The loop also visits what it adds.
+  for (const item of found.values())
+    for (const one of next(item)) found.getOrInsert(keyOf(one), one);
+  return [...found.values()];
+}

@@ -1,0 +1,25 @@
+import type { DefinitionQuestion } from '../../formats/protocol/definition-question.ts';
+import { refusalText } from '../../formats/schema/refused-form.ts';
+import { collectedTokens } from '../../formats/schema/token-lists.ts';
+import { isWord } from '../../formats/sql/ddl-objects.ts';
+import { type CatalogQuery, textOf } from './catalog-queries.ts';
+import { SchemaReview } from './schema-review.ts';
+
+/** Answers the proxy's question: why the command is refused, or null if it may run. */
+export async function reviewCommand(
+  { characterSet, connectionId, statements }: DefinitionQuestion,
+  query: CatalogQuery,
+): Promise<string | null> {
+  const review = await SchemaReview.open(query);
+  const [session] = await query(
+    `SELECT processlist_db AS name FROM performance_schema.threads WHERE processlist_id = ${connectionId}`,
+  );
+  let schema = textOf(session, 'name');
+  for (const statement of statements) {
+    const tokens = collectedTokens(statement, characterSet);
+    if (isWord(tokens[0], 'use')) schema = tokens[1]?.name ?? '';
+    const form = await review.take(tokens, schema);
+    if (form !== null) return refusalText(form);
+  }
+  return null;
+}
