@@ -1,4 +1,5 @@
 import type { RowDataPacket } from 'mysql2/promise';
+import { utf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { counted } from '../../base/counted.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -9,9 +10,12 @@ import { checksumTable } from '../../mysql-bridge/consistency/compare/table-chec
 import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import { swapSuffix } from '../../mysql-bridge/consumers/way-back.ts';
 import { copySettingsSql } from '../../mysql-bridge/formats/rows/exact-values.ts';
+import { refusalText } from '../../mysql-bridge/formats/schema/refused-form.ts';
+import { schemaTokens } from '../../mysql-bridge/formats/schema/token-lists.ts';
 import { isTableSql, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
 import { textOf } from '../../mysql-bridge/server/control/server-facts.ts';
+import { SchemaReview } from '../../mysql-bridge/server/schema/schema-review.ts';
 import { BackupError } from '../../node/backup/errors.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
 import { readWayBack } from '../import/move/way-back-channel.ts';
@@ -146,6 +150,7 @@ async function lockForSwap(swap: TableSwap, servers: Servers): Promise<SwapState
       `ALTER TABLE ${quoteName(copy.schema)}.${quoteName(copy.name)} AUTO_INCREMENT = ${next}`,
     );
   const statements = await swapStatements(swap, servers);
+  await checkForms(statements.changes, live.schema, cluster);
   await cluster(creation);
   try {
     await cluster(statements.lock);
@@ -154,6 +159,20 @@ async function lockForSwap(swap: TableSwap, servers: Servers): Promise<SwapState
     throw thrown;
   }
   return statements;
+}
+
+/** The swap creates triggers and foreign keys again, and must not be refused halfway. */
+async function checkForms(
+  changes: readonly string[],
+  schema: string,
+  cluster: SqlAsk,
+): Promise<void> {
+  const review = await SchemaReview.open(cluster);
+  for (const sql of changes) {
+    const form = await review.take(schemaTokens(utf8(sql)), schema);
+    if (form !== null) throw new Error(refusalText(form));
+  }
+  await cluster(`SET lock_wait_timeout = ${lockSeconds}`);
 }
 
 async function runSwap(statements: readonly string[], cluster: SqlAsk): Promise<void> {
