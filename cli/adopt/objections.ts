@@ -1,5 +1,8 @@
+import { labelOf, removalText } from '../../mysql-bridge/formats/schema/refused-form.ts';
+import { groupedNumbersText } from '../../mysql-bridge/formats/sql/grouped-numbers.ts';
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { Tablespace } from '../../mysql-bridge/server/disk/missing-tablespaces.ts';
+import { searchForms } from '../../mysql-bridge/server/schema/form-search.ts';
 import { wireText } from '../import/cluster-connection.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema, objectLabel } from '../import/core/statement-target.ts';
@@ -20,6 +23,14 @@ const rules: readonly (readonly [listing: string, why: string])[] = [
      WHERE engine NOT IN ('InnoDB', 'PERFORMANCE_SCHEMA')
        AND NOT (table_schema = 'mysql' AND table_name IN ('general_log', 'slow_log'))`,
     'a cluster has only InnoDB tables; at the source, run ALTER TABLE … ENGINE = InnoDB',
+  ],
+  [
+    `'table' AS kind, table_schema AS owner, table_name AS name FROM information_schema.tables
+     JOIN information_schema.columns USING (table_schema, table_name)
+     JOIN information_schema.statistics USING (table_schema, table_name, column_name)
+     WHERE engine = 'MyISAM' AND extra LIKE '%auto_increment%'
+     GROUP BY table_schema, table_name HAVING MIN(seq_in_index) > 1`,
+    groupedNumbersText,
   ],
   [
     `'view' AS kind, table_schema AS owner, table_name AS name FROM information_schema.tables
@@ -74,6 +85,8 @@ export async function findObjections(
     );
   const tablespaces = await checkTablespaces(server, findings);
   await checkDefinitions(server, options, findings);
+  for await (const forms of searchForms((sql) => server.query(sql)))
+    for (const form of forms) findings.refuse(labelOf(form.object), removalText(form));
   return tablespaces;
 
   /** At a running source, the missing privilege is an objection of its own. */

@@ -16,6 +16,7 @@ import {
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
 import { ownFileNote } from './core/table-definition.ts';
+import { DefinitionCheck } from './definition-check.ts';
 import { ImportError } from './errors.ts';
 import { estimateLines } from './estimate.ts';
 import { checkLoggedFully } from './follow/check-source.ts';
@@ -155,6 +156,7 @@ async function checkServer(
 async function runPreflight(planner: ImportPlanner, context: ImportContext): Promise<void> {
   const { source, choices, terminal, clock } = context;
   const session = new ClusterSession(context.target, clock);
+  using catalogSession = new ClusterSession(context.target, clock);
   const onProgress = importProgress(terminal, clock, { ...source.size, label: 'checking' });
   const batches = source.read();
   try {
@@ -162,6 +164,7 @@ async function runPreflight(planner: ImportPlanner, context: ImportContext): Pro
       batches,
       planner,
       session,
+      definitions: new DefinitionCheck(catalogSession, planner.findings),
       parsesRows: choices.isCheck,
       onProgress,
     }).run();

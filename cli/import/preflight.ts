@@ -6,6 +6,7 @@ import { serverError, wireText } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { type ImportPlanner, type ImportStep, neutralSchema } from './core/planner.ts';
 import type { TableDefinition } from './core/table-definition.ts';
+import type { DefinitionCheck } from './definition-check.ts';
 import { ImportError } from './errors.ts';
 import type { PartBatch } from './input/read-statements.ts';
 import type { ProgressListener } from './progress.ts';
@@ -15,6 +16,7 @@ export interface PreflightOptions {
   readonly planner: ImportPlanner;
   /** A session of its own, because it takes on the settings of the input. */
   readonly session: ClusterSession;
+  readonly definitions: DefinitionCheck;
   /** Also have the server parse the INSERT statements of a script, which doubles the traffic. */
   readonly parsesRows: boolean;
   readonly onProgress: ProgressListener;
@@ -91,12 +93,13 @@ export class Preflight {
   }
 
   async #check(step: ImportStep): Promise<void> {
-    const { planner, parsesRows } = this.#options;
+    const { definitions, planner, parsesRows } = this.#options;
     const isScript = planner.survey.firstScriptStatement !== null;
     if (isScript) this.#checkEncoding(step);
     if (step.kind === 'definition') this.#trials.delete(step.what.toLowerCase());
     if (planner.findings.missingCount >= problemsMax) return;
     if (step.kind === 'rows' && !(parsesRows && isScript)) return;
+    if (step.kind !== 'rows' && !(await definitions.take(step))) return;
     if (step.kind === 'framing' && ((!isScript && step.what !== '') || this.#isKnown(step))) return;
     if ((await this.#parse(step)) && step.table !== undefined) await this.#try(step, step.table);
   }

@@ -246,10 +246,26 @@ commit;
   expect(await rowsOf('SELECT note FROM maria.v')).toEqual([{ note: 'ü' }, { note: 'none' }]);
 });
 
-test('a MyISAM table whose AUTO_INCREMENT column is second in its key is imported', async () => {
-  const script = `CREATE TABLE t (g INT, id INT AUTO_INCREMENT, PRIMARY KEY (g, id)) ENGINE=MyISAM;
-    INSERT INTO t VALUES (1, 1), (2, 1);`;
-  expect(await importText('grouped', script)).toMatch(/the whole table.*All is there: 2 rows/s);
+const grouped = /table refused\.t: it numbers each group of rows .* add a key/;
+
+test.for<readonly [string, RegExp]>([
+  ['CREATE TABLE t (g INT, id INT AUTO_INCREMENT, PRIMARY KEY (g, id)) ENGINE=MyISAM;', grouped],
+  [
+    `CREATE TABLE t (g INT, id INT) ENGINE=MyISAM; INSERT INTO t VALUES (1, 1), (2, 1);
+     ALTER TABLE t ADD PRIMARY KEY (g, id); ALTER TABLE t MODIFY id INT AUTO_INCREMENT;`,
+    grouped,
+  ],
+  [
+    `CREATE TABLE t (a INT); INSERT INTO t VALUES (1);
+     CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW CALL ü();
+     CREATE PROCEDURE Ü() ROLLBACK TO s;`,
+    /trigger refused\.g: it calls procedure refused\.Ü, .* DROP TRIGGER `refused`\.`g`/,
+  ],
+])('script %# is refused with its remedy before anything is written', async ([script, remedy]) => {
+  const output = await importText('refused', script);
+  expect(output).toMatch(remedy);
+  expect(output).toContain('found 1 problem, and wrote nothing');
+  expect(await rowsOf("SHOW DATABASES LIKE 'refused'")).toEqual([]);
 });
 
 test('a directory of mydumper is imported, with its views and programs', async () => {

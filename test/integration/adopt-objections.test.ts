@@ -47,6 +47,9 @@ describe('a server with everything that a cluster cannot have', () => {
     'event odd.purger.*PROXY_STATEMENT_REFUSED',
     'trigger odd.meddler.*PROXY_SYSTEM_TABLE',
     'table odd.computed.*PROXY_NOT_REPLICATED',
+    'table odd.invoices.*numbers each group of rows.*add a key',
+    'trigger odd.undoer: it calls procedure odd.undo_all, which runs ROLLBACK TO.*DROP TRIGGER `odd`.`undoer`',
+    'table odd.weekly.*DAYNAME.*DROP INDEX `k`',
     'option lower_case_table_names: the data needs "0"',
   ];
   const contradiction = '--mysql-option=lower_case_table_names=1';
@@ -84,6 +87,10 @@ describe('a server with everything that a cluster cannot have', () => {
       'CREATE EVENT purger ON SCHEDULE EVERY 1 DAY DISABLE DO PURGE BINARY LOGS BEFORE NOW()',
       'CREATE TRIGGER meddler AFTER DELETE ON parts FOR EACH ROW DELETE FROM mysql.db',
       "CREATE TABLE computed (a TEXT, b BLOB AS (CONCAT('it''s', AES_ENCRYPT(a, 'key'))))",
+      'CREATE TABLE invoices (y INT, id INT AUTO_INCREMENT, PRIMARY KEY (y, id)) ENGINE = MyISAM',
+      "CREATE PROCEDURE undo_all () BEGIN DO 'it''s'; SAVEPOINT s; ROLLBACK TO s; END",
+      'CREATE TRIGGER undoer AFTER INSERT ON parts FOR EACH ROW CALL undo_all()',
+      'CREATE TABLE weekly (d DATE, KEY k ((DAYNAME(d))))',
       ...['INSERT INTO away VALUES (1), (2)', 'DELETE FROM away'],
       ...[
         "XA START 'pending'",

@@ -192,7 +192,7 @@ async function cutOverForGood(atSource: Application, isStoppedByHand: boolean): 
   await cutover(flags);
 }
 
-/** There is no way back to a table of another engine. InnoDB refuses the key of `grouped`. */
+/** There is no way back to a table of another engine. InnoDB refuses the format of `grouped`. */
 async function leaveOnlyInnoDb(source: Connection, schemas: readonly string[]): Promise<void> {
   await cutover(['--dry-run'], 1);
   for (const schema of schemas) {

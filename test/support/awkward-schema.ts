@@ -61,7 +61,7 @@ const structures = [
      FOREIGN KEY (v) REFERENCES names (v) ON DELETE RESTRICT)`,
   '/*!80400 SET restrict_fk_on_non_standard_key = OFF */',
   'CREATE TABLE loose (n INT, FOREIGN KEY (n) REFERENCES children (n))',
-  `CREATE TABLE grouped (a INT, n INT AUTO_INCREMENT, PRIMARY KEY (a, n)) ENGINE = MyISAM ROW_FORMAT = FIXED`,
+  `CREATE TABLE grouped (a INT, n INT AUTO_INCREMENT, PRIMARY KEY (a, n), KEY (n)) ENGINE = MyISAM ROW_FORMAT = FIXED`,
   'CREATE TABLE hashed (a INT, KEY (a) USING HASH) ENGINE = MEMORY',
 ];
 

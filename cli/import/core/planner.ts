@@ -5,7 +5,7 @@ import type { DumpPart, InputStatement } from './dump-reader.ts';
 import type { DumpSettings } from './dump-settings.ts';
 import { FindingList } from './findings.ts';
 import { InputSurvey, type InputTable } from './input-survey.ts';
-import type { ParsedSql } from './parsed-sql.ts';
+import type { InputDialect, ParsedSql } from './parsed-sql.ts';
 import { adaptSet, isDumpFraming, isForOldServer, knownRefusal } from './session-statements.ts';
 import { impliedCollations, oldUtf8mb4Collation } from './source-defaults.ts';
 import {
@@ -33,6 +33,7 @@ export interface ImportStep {
   /** The current schema; empty if the statement needs none. */
   readonly schema: string;
   readonly settings: DumpSettings;
+  readonly dialect: InputDialect;
   /** Present for a CREATE TABLE that can be tried as a temporary table. */
   readonly table?: TableDefinition;
   /** Present for an INSERT: the same statement for another table. */
@@ -390,7 +391,7 @@ export class ImportPlanner {
     const { sql, settings, location } = statement;
     const isUsable = this.#schema === '' || !isExcluded(this.#schema, this.#options.only);
     const schema = isUsable ? this.#schema : neutralSchema;
-    return { kind, sql: sql.edited, what, location, schema, settings };
+    return { kind, sql: sql.edited, what, location, schema, settings, dialect: sql.dialect };
   }
 }
 

@@ -1,3 +1,4 @@
+import { groupedNumbersText } from '../../../mysql-bridge/formats/sql/grouped-numbers.ts';
 import type { ParsedSql, TokenRange } from './parsed-sql.ts';
 import { nameAtIndex, type StatementTarget, type WrittenName } from './statement-target.ts';
 
@@ -133,8 +134,7 @@ export class TableDefinition {
     for (const at of engines) this.#sql.replace(at, 'InnoDB');
     if (engine !== null) {
       this.#notes.add(`converted from ${engine} to InnoDB`);
-      this.#addAutoIncrementKey();
-      for (const key of this.#foreignKeys) this.#keepOnlyIndex(key);
+      for (const element of this.#addedElements) this.#keepOnlyIndex(element);
     }
     if (this.#sql.word(0) === 'create')
       for (const at of this.#sql.topLevel(this.options)) this.#adaptOption(at, engine !== null);
@@ -167,9 +167,7 @@ export class TableDefinition {
     const partition = sql.find(this.options, 'partition');
     const options = { ...this.options, to: partition === -1 ? this.options.to : partition };
     const list = elements.map((element) => sql.text(element)).join(', ');
-    // `adapt` may have put a key in front of the closing parenthesis.
-    const end = sql.written(this.options.from - 1);
-    return `CREATE TEMPORARY TABLE ${name} (${list}${end} ${sql.text(options)}`;
+    return `CREATE TEMPORARY TABLE ${name} (${list}) ${sql.text(options)}`;
   }
 
   get columns(): readonly TokenRange[] {
@@ -252,6 +250,7 @@ export class TableDefinition {
       return 'MySQL has no sequences';
     if (engine !== null && !storesRows(engine))
       return `the engine ${engine} stores no rows that could be imported`;
+    if (engine !== null && this.#numbersGroups) return groupedNumbersText;
     const isPeriod = ({ from }: TokenRange): boolean =>
       sql.word(from) === 'period' && sql.word(from + 1) === 'for';
     return this.elements.some(isPeriod) ? 'MySQL has no periods' : null;
@@ -286,26 +285,39 @@ export class TableDefinition {
     return sql.mark(last + 1) === '.' ? last + 2 : last;
   }
 
-  /** InnoDB needs a key that begins with the AUTO_INCREMENT column, and MyISAM does not. */
-  #addAutoIncrementKey(): void {
-    const sql = this.#sql;
+  /** MyISAM and Aria number each group of rows if no key begins with the AUTO_INCREMENT column. */
+  get #numbersGroups(): boolean {
     const column = this.#autoIncrementColumn;
-    if (column === undefined || sql.find(column, 'key', 'unique') !== -1) return;
+    if (column === undefined || this.#sql.find(column, 'key', 'unique') !== -1) return false;
     const keys = this.elements.filter((key) => this.#isKey(key, 'key', 'index', 'unique'));
-    if (keys.some((key) => this.#beginsWith(key, column))) return;
-    const close = this.options.from - 1;
-    sql.replace(close, `, KEY (${sql.written(column.from)}))`);
-    this.#notes.add('AUTO_INCREMENT now counts for the whole table, not for each group of rows');
+    return keys.length > 0 && !keys.some((key) => this.#beginsWith(key, column));
+  }
+
+  /** The elements of a CREATE TABLE, or those that an ALTER TABLE adds. */
+  get #addedElements(): readonly TokenRange[] {
+    const sql = this.#sql;
+    if (sql.word(0) === 'create') return this.elements;
+    return sql
+      .items(this.options)
+      .filter(({ from }) => sql.word(from) === 'add')
+      .flatMap(({ from, to }) => {
+        const first = sql.skip(from + 1, 'column');
+        const isList = sql.mark(first) === '(';
+        return isList
+          ? sql.items({ from: first + 1, to: sql.closing(first) })
+          : { from: first, to };
+      });
   }
 
   /** Other engines ignore a foreign key, apart from its index. InnoDB would enforce it. */
-  #keepOnlyIndex(key: TokenRange): void {
+  #keepOnlyIndex(element: TokenRange): void {
     const sql = this.#sql;
-    const foreign = sql.find(key, 'foreign');
-    const references = sql.find(key, 'references');
+    const foreign = sql.find(element, 'foreign');
+    const references = sql.find(element, 'references');
     if (references === -1) return;
-    sql.remove({ from: key.from, to: foreign + 1 });
-    sql.remove({ from: references, to: key.to });
+    const position = sql.find({ from: references + 2, to: element.to }, 'first', 'after');
+    if (foreign !== -1) sql.remove({ from: element.from, to: foreign + 1 });
+    sql.remove({ from: references, to: position === -1 ? element.to : position });
     this.#notes.add('foreign keys are only indexes, as they were in the old engine');
   }
 

@@ -75,7 +75,7 @@ test('a table of another engine or server comes with what InnoDB and MySQL have'
   \`u\` uuid DEFAULT uuid(),
   \`at\` timestamp NOT NULL DEFAULT current_timestamp(),
   \`day\` date DEFAULT (curdate() + interval 1 day),
-  PRIMARY KEY (\`grp\`,\`id\`)
+  PRIMARY KEY (\`id\`,\`grp\`)
 ) ENGINE=Aria DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_uca1400_ai_ci ROW_FORMAT=PAGE PAGE_CHECKSUM=1 COMMENT='ENGINE=Aria';`,
   );
   expect(sql).toEqual([
@@ -85,10 +85,23 @@ test('a table of another engine or server comes with what InnoDB and MySQL have'
   \`u\` char(36) CHARACTER SET ascii DEFAULT (uuid()),
   \`at\` timestamp NOT NULL DEFAULT current_timestamp(),
   \`day\` date DEFAULT (curdate() + interval 1 day),
-  PRIMARY KEY (\`grp\`,\`id\`)
-, KEY (\`id\`)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_0900_ai_ci COMMENT='ENGINE=Aria'`,
+  PRIMARY KEY (\`id\`,\`grp\`)
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_0900_ai_ci COMMENT='ENGINE=Aria'`,
   ]);
-  expect(notes).toHaveLength(4);
+  expect(notes).toHaveLength(3);
+});
+
+test.each([
+  '(y INT, `Id` INT AUTO_INCREMENT, PRIMARY KEY (y, id)) ENGINE=MyISAM',
+  '(y INT, id INT AUTO_INCREMENT, CONSTRAINT u UNIQUE (y, id)) ENGINE=Aria',
+])('a table that numbers each group of rows is refused, with its rows: %s', (definition) => {
+  const { sql, missing } = planned(
+    `USE s; CREATE TABLE t ${definition}; INSERT INTO t VALUES (1, 1);`,
+  );
+  expect(sql).toEqual([]);
+  expect(missing).toEqual([
+    expect.stringMatching(/^table s.t: it numbers each group .* add a key/),
+  ]);
 });
 
 test.each([
@@ -256,6 +269,14 @@ test.each([
     'CREATE TABLE t (id INT AUTO_INCREMENT, CONSTRAINT pk PRIMARY KEY (ID)) ENGINE = InnoDB',
   ],
   ['ALTER TABLE t ENGINE=MyISAM', 'ALTER TABLE t ENGINE=InnoDB'],
+  [
+    'ALTER TABLE t ENGINE=MyISAM, ADD a INT REFERENCES p (a) FIRST, ADD FOREIGN KEY (b) REFERENCES p (b)',
+    'ALTER TABLE t ENGINE=InnoDB, ADD a INT FIRST, ADD KEY (b)',
+  ],
+  [
+    'CREATE TABLE t (a INT REFERENCES p (a) ON DELETE CASCADE) ENGINE=MyISAM',
+    'CREATE TABLE t (a INT) ENGINE=InnoDB',
+  ],
   [
     "CREATE TABLE t (a TEXT NOT NULL DEFAULT 'none', b BLOB DEFAULT x'00', c TEXT DEFAULT NULL)",
     "CREATE TABLE t (a TEXT NOT NULL DEFAULT ('none'), b BLOB DEFAULT (x'00'), c TEXT DEFAULT NULL)",
