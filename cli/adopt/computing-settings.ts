@@ -59,7 +59,7 @@ const dependencies: readonly Dependency[] = [
   {
     option: 'lc_time_names',
     standard: 'en_US',
-    applies: ({ text }) => /\b(?:dayname|monthname)\(|\bdate_format\(.*%[abMW]/s.test(text),
+    applies: ({ text }) => /\bdate_format\(.*%[abMW]/s.test(text),
     essence: (locale) => locale.toLowerCase(),
   },
   { option: 'div_precision_increment', standard: '4', applies: (one) => / \/ /.test(codeOf(one)) },

@@ -313,7 +313,7 @@ describe('indexes on computed values', () => {
       'CREATE DATABASE shop',
       `CREATE TABLE shop.t (ts TIMESTAMP, d DATE, c CHAR(5), j JSON, n INT,
          day DATE AS (DATE(ts)), größe INT AS (HOUR(ts)), shift INT AS (größe DIV 8), KEY by_day (day),
-         KEY by_hour (shift), KEY by_text ((CAST(j ->> '$.at' AS DATETIME))), KEY by_month ((MONTHNAME(d))),
+         KEY by_hour (shift), KEY by_text ((CAST(j ->> '$.at' AS DATETIME))), KEY by_month ((DATE_FORMAT(d, '%M'))),
          KEY by_length ((LENGTH(c))), KEY by_third ((n / 3)), KEY by_week ((EXTRACT(WEEK FROM d))),
          KEY by_name ((CAST(j ->> '$."time(a / b)"' AS CHAR(9)))))`,
       "INSERT INTO shop.t (ts) VALUES ('2020-01-02 03:00:00')",
