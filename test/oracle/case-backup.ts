@@ -6,13 +6,13 @@ import { socketPathFor } from '../../mysql-bridge/server/process/socket-path.ts'
 import type { BinraftCluster } from '../support/binraft-cluster.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';
-import { contentsFind, type Find } from './finds.ts';
+import { contentsFind, type Find, restoreFailure } from './finds.ts';
 
 /** Above the ports of three nodes. */
 const restoredPortOffset = 400;
 const isServing = /Ctrl-C stops it/;
 
-/** A backup whose snapshot precedes a case, so that a restore must replay the whole case. */
+/** The commands `backup` and `restore`, with a snapshot that precedes a case. */
 export class CaseBackup implements Disposable {
   readonly #cluster: BinraftCluster;
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'binraft-oracle-'));
@@ -34,8 +34,8 @@ export class CaseBackup implements Disposable {
     const finds: Find[] = [];
     await whileRunning(command, isServing, async (output) => {
       const find = isServing.test(output)
-        ? await compare(primary, directory)
-        : { kind: 'a restore fails', details: output.trim().split('\n') };
+        ? await compareRestored(primary, directory)
+        : { kind: restoreFailure, details: output.trim().split('\n') };
       if (find !== null) finds.push(find);
     });
     return finds;
@@ -51,12 +51,13 @@ export class CaseBackup implements Disposable {
   }
 }
 
-async function compare(primary: Contents, directory: string): Promise<Find | null> {
+export async function compareRestored(primary: Contents, directory: string): Promise<Find | null> {
   const root = await createConnection({
     socketPath: socketPathFor(directory),
     user: 'root',
     password: readFileSync(join(directory, 'root.password'), 'utf8').trim(),
   });
+  root.on('error', () => undefined);
   const mismatch = firstMismatch(primary, await readContents(root).finally(() => root.end()));
   return mismatch && contentsFind('a restore differs', ['the primary', 'the restore'], mismatch);
 }

@@ -11,15 +11,13 @@ export interface Verdict {
   readonly statements: readonly Statement[];
   /** The answers of the system under test. */
   readonly answers: readonly Answer[];
-  /** False if a race or a refusal ended the comparison with the plain server early. */
+  /** False if, for example, a race ended the comparison with the plain server early. */
   readonly isFullyCompared: boolean;
   readonly finds: readonly Find[];
-  /**
-   * Events that are reported but are not failures: documented limits, and crashes of plain MySQL.
-   */
+  /** What is counted but is not a failure: retries, and faults that the plain server has shown. */
   readonly documented: readonly Find[];
-  /** How a stock replica has failed in this case. */
-  readonly stockFind?: Find | null;
+  /** The documented refusals, of the cluster and of its change stream. */
+  readonly refusals: readonly Find[];
 }
 
 /** Servers that run case after case. */
@@ -38,7 +36,14 @@ export function crashVerdict({
   answers,
 }: Pick<Verdict, 'statements' | 'answers'>): Verdict {
   const crash = { kind: 'the plain server crashes', details: [] };
-  return { statements, answers, isFullyCompared: false, finds: [], documented: [crash] };
+  return {
+    statements,
+    answers,
+    isFullyCompared: false,
+    finds: [],
+    documented: [crash],
+    refusals: [],
+  };
 }
 
 export function successCount({ answers }: Verdict): number {

@@ -1,5 +1,5 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { database } from './statement.ts';
+import { database, quoteName } from './statement.ts';
 
 // The generator keeps no model of MySQL. It asks the plain server which tables exist.
 
@@ -8,7 +8,11 @@ export interface Column {
   /** As in a definition, such as `varchar(20)`. */
   readonly type: string;
   readonly isNullable: boolean;
+  readonly isText: boolean;
   readonly isGenerated: boolean;
+  readonly isVirtual: boolean;
+  /** Empty unless it is generated. */
+  readonly expression: string;
   readonly isAutoIncrement: boolean;
   /** Part of the primary key, or of the unique key that InnoDB uses in its place. */
   readonly isKey: boolean;
@@ -29,24 +33,28 @@ export interface Table {
   /** What a foreign key can reference. These types include the collation, which must match. */
   readonly uniqueKeys: readonly (readonly Pick<Column, 'name' | 'type'>[])[];
   readonly references: readonly Reference[];
-  /** The expressions of functional indexes, and `name = expression` of indexed virtual columns. */
-  readonly indexedExpressions: readonly string[];
+  /** The indexes that begin with an expression or a virtual column, except multi-valued ones. */
+  readonly computedIndexes: readonly { readonly name: string; readonly expression: string }[];
 }
 
 export type Catalog = readonly Table[];
 
+/** Continues a SET statement. The nodes hide these keys by default. */
+export const showGeneratedKeys =
+  '/*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
+
 export async function readCatalog(root: Connection): Promise<Catalog> {
   const [columns] = await root.query<RowDataPacket[]>(
-    `SELECT table_name AS tableName, column_name AS name, column_type AS type,
+    `SELECT table_name AS tableName, column_name AS name, CONVERT(column_type USING utf8mb4) AS type,
        is_nullable AS nullable, extra AS extra, column_key AS kind, collation_name AS collation,
-       generation_expression AS expression
+       CONVERT(generation_expression USING utf8mb4) AS expression
      FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
      WHERE table_schema = '${database}' AND table_type = 'BASE TABLE'
      ORDER BY table_name, ordinal_position`,
   );
   const [indexes] = await root.query<RowDataPacket[]>(
     `SELECT table_name AS tableName, index_name AS name,
-       column_name AS columnName, expression AS expression,
+       column_name AS columnName, CONVERT(expression USING utf8mb4) AS expression,
        IF(non_unique OR sub_part, NULL, column_name) AS uniqueColumn
      FROM information_schema.statistics WHERE table_schema = '${database}'
      ORDER BY 1, 2, seq_in_index`,
@@ -72,7 +80,12 @@ export async function readCatalog(root: Connection): Promise<Catalog> {
         .filter((key) => key.every((row) => row !== undefined))
         .map((key) => key.map(withCollation)),
       references: references.filter(isOwn),
-      indexedExpressions: indexes.filter(isOwn).flatMap((part) => expressionOf(part, rows) ?? []),
+      computedIndexes: [...byIndex].flatMap(([index, [first]]) => {
+        const expression = first === undefined ? null : expressionOf(first, rows);
+        return expression === null || / array\)/.test(expression)
+          ? []
+          : { name: index, expression };
+      }),
     };
   });
 }
@@ -81,9 +94,9 @@ function expressionOf(part: RowDataPacket, columns: readonly RowDataPacket[]): s
   const virtual = columns.find(
     ({ name, extra }) => name === part['columnName'] && extra.includes('VIRTUAL'),
   );
-  return virtual === undefined
-    ? part['expression']
-    : `\`${virtual['name']}\` = ${virtual['expression']}`;
+  if (virtual !== undefined) return quoteName(virtual['name']);
+  // The quotes of its strings have backslashes.
+  return part['expression']?.replaceAll(/\\(.)/g, '$1') ?? null;
 }
 
 function withCollation({ name, type, collation }: RowDataPacket): Pick<Column, 'name' | 'type'> {
@@ -96,6 +109,9 @@ function columnOf(row: RowDataPacket): Column {
     type: row['type'],
     isNullable: row['nullable'] === 'YES',
     isGenerated: /(?:VIRTUAL|STORED) GENERATED/.test(row['extra']),
+    isVirtual: row['extra'].includes('VIRTUAL GENERATED'),
+    isText: ![null, 'binary'].includes(row['collation']),
+    expression: row['expression'],
     isAutoIncrement: row['extra'].includes('auto_increment'),
     isKey: row['kind'] === 'PRI',
   };

@@ -11,11 +11,17 @@ import { connectRoot } from '../support/root-connection.ts';
 import { CaseBackup } from './case-backup.ts';
 import type { Ending } from './case-runner.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';
-import { contentsFind, type Find, stopFind } from './finds.ts';
-import { Incidents } from './incidents.ts';
+import { isRejection, refusalKind } from './documented.ts';
+import { contentsFind, type Find, restoreFailure, stopFind } from './finds.ts';
+import { Incidents, rejectionKind, retryKind } from './incidents.ts';
+import { type NumberedRows, readNumberedRows } from './numbered-rows.ts';
+import { loadProgram, type Program } from './program.ts';
 import { reset } from './reset.ts';
-import { type Answer, connect, type Login, Sessions } from './sessions.ts';
+import { RestoredCopy } from './restored-copy.ts';
+import { type Answer, connect, createBuilder, type Login, Sessions } from './sessions.ts';
 import type { Statement } from './statement.ts';
+import { StreamConsumer } from './stream-consumer.ts';
+import { selectTables } from './streamed-rows.ts';
 
 /** The state of the nodes once nothing changes any more. */
 interface Outcome {
@@ -25,21 +31,34 @@ interface Outcome {
   readonly find: Find | null;
 }
 
-/** A case as the cluster has run it. */
-export interface ClusterRun {
+interface Dialogue {
+  /** They end early if the leader has rejected a statement. */
   readonly answers: readonly Answer[];
+  /** The tables whose rows were numbered, by the position of the statement. */
+  readonly numbered: ReadonlyMap<number, NumberedRows | null>;
+}
+
+/** A case as the cluster has run it. */
+export interface ClusterRun extends Dialogue {
+  /** The documented refusals, by the position of the statement. */
+  readonly refusals: ReadonlyMap<number, Find>;
+  readonly streamRefusals: readonly Find[];
   /** The primary's final contents; null if they could not be read. */
   readonly contents: Contents | null;
-  /** The findings in the final state. */
+  /** What is wrong without a look at the plain server: in the nodes, a restore or the stream. */
   readonly finds: readonly Find[];
-  /** The replication stops and repairs during the case. */
-  readonly incidents: readonly Find[];
+  /** A retry is only a delay, unless there is a find too. */
+  readonly retries: readonly Find[];
 }
 
 /** One reading of all nodes. A find is not final while a replica is merely behind. */
 interface Reading extends Outcome {
   readonly isFinal: boolean;
 }
+
+/** After these, a consumer takes a fresh copy. */
+const changesTable = /\b(?:ALTER|RENAME) TABLE\b/;
+const onlyDefines = /^(?:CREATE PROCEDURE|PREPARE|SET @)/;
 
 const pollMs = 200;
 /** A node polls for statements to verify five times a second. */
@@ -54,16 +73,26 @@ export class ClusterSide implements AsyncDisposable {
   readonly #cluster: BinraftCluster;
   readonly #roots = new Map<string, Connection>();
   readonly #incidents: Incidents;
+  readonly #program: Program;
+  /** Null until it is needed, and after it has missed a case. */
+  #restored: RestoredCopy | null = null;
   #runCount = 0;
 
-  private constructor(cluster: BinraftCluster) {
+  private constructor(cluster: BinraftCluster, program: Program) {
     this.#cluster = cluster;
+    this.#program = program;
     this.#incidents = new Incidents(cluster);
   }
 
   static async start(options: TestClusterOptions): Promise<ClusterSide> {
+    const program = await loadProgram(options.main);
+    await using stack = new AsyncDisposableStack();
     const cluster = await BinraftCluster.start({ ...options, isPatient: true });
-    return new ClusterSide(cluster);
+    const side = stack.use(new ClusterSide(cluster, program));
+    const root = await side.#root((await cluster.leader()).node);
+    for (const sql of createBuilder) await root.query(sql);
+    stack.move();
+    return side;
   }
 
   /** The statements that give the administrator its global privileges. */
@@ -89,16 +118,90 @@ export class ClusterSide implements AsyncDisposable {
   async run(statements: readonly Statement[], ending: Ending): Promise<ClusterRun> {
     using backup = ending === 'restore' ? new CaseBackup(this.#cluster) : null;
     await backup?.takeSnapshot();
-    const answers = await this.#send(statements);
+    this.#restored ??= await RestoredCopy.start(this.#cluster, this.#program);
+    this.#runCount += 1;
+    const consumer = await this.#startConsumer();
+    const dialogue = await this.#send(statements, consumer);
+    const { answers } = dialogue;
+    const isRejected = answers.some(isRejection);
+    if (isRejected) await this.#allowAgain();
     const acknowledged = ending === 'kill' ? await this.#killPrimary() : null;
     const { contents, find } = await this.#settle();
     const finds = find === null ? [] : [find];
     const loss = acknowledged && contents && firstMismatch(acknowledged, contents);
     if (loss !== null)
       finds.push(contentsFind('a failover leaves a difference', ['before', 'after'], loss));
+    const [restoreFinds] = await Promise.all([
+      this.#checkRestore(contents),
+      contents && this.#checkStream(consumer),
+    ]);
+    finds.push(...restoreFinds);
     if (backup !== null && contents !== null) finds.push(...(await backup.restore(contents)));
     const incidents = this.#incidents.take().map((one) => ({ ...one, isRepaired: find === null }));
-    return { answers, contents, finds, incidents };
+    const isRetry = ({ kind }: Find): boolean => kind.startsWith(retryKind);
+    if (isRejected && !incidents.some(({ kind }) => kind === rejectionKind))
+      finds.push({ kind: 'no node has logged the rejection of a statement', details: [] });
+    const isExpected = (one: Find): boolean =>
+      isRetry(one) || (isRejected && one.kind === rejectionKind);
+    return {
+      ...dialogue,
+      contents,
+      refusals: refusalsOf(statements, answers),
+      streamRefusals: consumer.refusals,
+      finds: [...finds, ...incidents.filter((one) => !isExpected(one)), ...consumer.finds],
+      retries: incidents.filter(isRetry),
+    };
+  }
+
+  async #checkRestore(primary: Contents | null): Promise<readonly Find[]> {
+    const find = (primary && (await this.#restored?.check(primary))) ?? null;
+    if (primary === null || find?.kind === restoreFailure) {
+      await this.#restored?.[Symbol.asyncDispose]();
+      this.#restored = null;
+    }
+    return find === null ? [] : [find];
+  }
+
+  async #checkStream(consumer: StreamConsumer): Promise<void> {
+    await consumer.check(await this.#administer(selectTables));
+  }
+
+  /** Cases take turns at the binlog ports too. */
+  async #startConsumer(): Promise<StreamConsumer> {
+    const ports = this.#cluster.nodes.map(({ binlogPort }) => binlogPort);
+    const first = this.#runCount % ports.length;
+    const [[row]] = await this.#administer((one) =>
+      one.query<RowDataPacket[]>('SELECT @@GLOBAL.gtid_executed AS cursor_text'),
+    );
+    return new StreamConsumer({
+      program: this.#program,
+      login: this.#login(),
+      binlogPorts: [...ports.slice(first), ...ports.slice(0, first)],
+      cursor: row?.['cursor_text'],
+    });
+  }
+
+  /**
+   * Waits for the failover after a rejection. The command stays refused for a while, and later
+   * cases send the same `CALL p()` with other statements in it.
+   */
+  async #allowAgain(): Promise<void> {
+    await eventually(async () => {
+      await this.#administer((one) => one.query('DO 0'));
+      const refusing = (await this.#statuses()).filter((one) => one.refusedStatements?.length);
+      for (const { node, refusedStatements = [] } of refusing) {
+        for (const { digest } of refusedStatements)
+          await fetch(`http://127.0.0.1:${this.#cluster.node(node).adminPort}/statements`, {
+            method: 'POST',
+            headers: {
+              authorization: this.#cluster.administrator,
+              'content-type': 'application/json',
+            },
+            body: JSON.stringify({ allow: digest }),
+          });
+      }
+      return refusing.length === 0 || null;
+    }, 'a primary serves, and refuses no command');
   }
 
   /** Returns what the primary held. `binraft up` starts its node again. */
@@ -111,15 +214,24 @@ export class ClusterSide implements AsyncDisposable {
   }
 
   /** Runs take turns at the read-write ports of all nodes. */
-  async #send(statements: readonly Statement[]): Promise<readonly Answer[]> {
-    this.#runCount += 1;
+  async #send(statements: readonly Statement[], consumer: StreamConsumer): Promise<Dialogue> {
     await using sessions = new Sessions(this.#login());
     const answers: Promise<Answer>[] = [];
-    for (const statement of statements) {
+    const numbered = new Map<number, NumberedRows | null>();
+    for (const [position, statement] of statements.entries()) {
+      const { sql, runs = sql, numbers, isRacing } = statement;
       answers.push(sessions.send(statement));
-      if (statement.isRacing !== true) await Promise.all(answers);
+      if (isRacing === true) continue;
+      const given = await Promise.all(answers);
+      if (given.some(isRejection)) break;
+      // A pause after the last statement would give the nodes time before a kill.
+      const isRunning = position < statements.length - 1 && given[position]?.outcome === 'OK';
+      if (numbers !== undefined && given[position]?.outcome === 'OK')
+        numbered.set(position, await this.#administer((one) => readNumberedRows(one, numbers)));
+      if (isRunning && changesTable.test(runs) && !onlyDefines.test(runs))
+        await this.#checkStream(consumer);
     }
-    return await Promise.all(answers);
+    return { answers: await Promise.all(answers), numbered };
   }
 
   /** Waits until the nodes agree, or until `status` shows nothing that could make them agree. */
@@ -213,8 +325,21 @@ export class ClusterSide implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closeRoots();
+    await this.#restored?.[Symbol.asyncDispose]();
     await this.#cluster[Symbol.asyncDispose]();
   }
+}
+
+function refusalsOf(
+  statements: readonly Statement[],
+  answers: readonly Answer[],
+): ReadonlyMap<number, Find> {
+  const entries = answers.flatMap((answer, position) => {
+    const kind = refusalKind(statements.slice(0, position + 1), answer);
+    const details = [answer.aspects['message'] ?? ''];
+    return kind === null ? [] : [[position, { kind, details }] as const];
+  });
+  return new Map(entries);
 }
 
 function unreadable(reason: string): Reading {
@@ -231,7 +356,6 @@ function disputeFind({ verification }: NodeStatus): Find | null {
   return details.length === 0 ? null : { kind: 'verification reports a difference', details };
 }
 
-/** Version 0.1.0 reports no verification and repairs nothing, so waiting for it is useless. */
 function isBeingRepaired({ mysql, verification }: NodeStatus): boolean {
   if (verification === undefined) return false;
   const isServing = mysql.role === 'primary' || mysql.role === 'replica';

@@ -1,5 +1,8 @@
-import { isUtf8 } from 'node:buffer';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { readCatalog, showGeneratedKeys } from './catalog.ts';
+import { isDataError, linesOf, readCells } from './cells.ts';
+import { readHiddenDefinitions, readReturnedMembers } from './hidden-definitions.ts';
+import { readLookups } from './index-lookups.ts';
 import { database } from './statement.ts';
 
 // Reads what a server holds, over a direct connection. It shares no code with `binraft check`, so
@@ -24,9 +27,11 @@ export interface Mismatch {
   readonly right: readonly string[];
 }
 
+export const lookupTopic = 'index lookups';
+
 /** True for the accounts that cases create, given the column with the user name. */
 export const isCaseAccount = (column: string): string =>
-  `${column} NOT IN ('root', 'app', 'administrator', 'binraft')
+  `${column} NOT IN ('root', 'app', 'administrator', 'binraft', 'builder')
    AND ${column} NOT LIKE 'mysql.%' AND ${column} NOT LIKE 'binraft-%'`;
 
 const described = (columns: string, view: string, schema: string): string =>
@@ -85,9 +90,16 @@ const definitionQueries: Readonly<Record<string, string>> = {
     'routines',
     'routine_schema',
   ),
-  // Without the status, which MySQL itself changes on a replica.
+  // On a replica, MySQL gives an enabled event a status of its own.
   events: described(
-    `event_name, event_definition, starts, interval_value, time_zone, event_comment, ${context}`,
+    `event_name, event_definition, status = 'DISABLED', on_completion, event_comment, ${context}`,
+    'events',
+    'event_schema',
+  ),
+  // No event of a case is ever due, so its first run is its next. That time is compared in UTC.
+  'event schedules': described(
+    `event_name, time_zone, CONVERT_TZ(IFNULL(execute_at, starts), time_zone, '+00:00'),
+     interval_value, interval_field, ends`,
     'events',
     'event_schema',
   ),
@@ -109,8 +121,15 @@ const definitionQueries: Readonly<Record<string, string>> = {
 };
 
 export async function readContents(root: Connection): Promise<Contents> {
+  await root.query(
+    `SET character_set_results = utf8mb4, time_zone = '+00:00' ${showGeneratedKeys}`,
+  );
+  const catalog = await readCatalog(root);
+  // DAYNAME and MONTHNAME in a virtual column keep the locale of the session that opened the table.
+  if (catalog.flatMap((table) => table.columns).some(({ expression }) => /name\(/.test(expression)))
+    await root.query('FLUSH LOCAL TABLES');
   // Values arrive as they are stored, without conversion to another character set.
-  await root.query("SET character_set_results = NULL, time_zone = '+00:00'");
+  await root.query('SET character_set_results = NULL');
   const sections: Section[] = [];
   for (const [topic, sql] of Object.entries(definitionQueries)) {
     // Whether a stored expression quotes its names depends on the session that defined it.
@@ -119,24 +138,41 @@ export async function readContents(root: Connection): Promise<Contents> {
   }
   const [columns] = await root.query<RowDataPacket[]>(
     `SELECT table_name AS tableName, column_name AS name, CONVERT(data_type USING ascii) AS type,
-       extra AS extra
+       CONVERT(column_type USING utf8mb4) AS definition, extra AS extra
      FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
      WHERE table_schema = '${database}' AND table_type = 'BASE TABLE'
      ORDER BY table_name, ordinal_position`,
   );
-  for (const [table, own] of Map.groupBy(columns, (row): string => row['tableName']))
-    sections.push(await readBlobDefaults(root, table), ...(await readTable(root, table, own)));
+  sections.push({ topic: 'members', subject: 'functions', lines: await readReturnedMembers(root) });
+  for (const table of catalog) {
+    const { name: subject } = table;
+    const own = columns.filter(({ tableName }) => tableName === subject);
+    const { defaults, members } = await readHiddenDefinitions(root, subject, own);
+    const blobDefaults = await readBlobDefaults(root, subject);
+    sections.push(
+      { topic: 'members', subject, lines: members },
+      { topic: 'defaults', subject, lines: [...defaults, ...blobDefaults] },
+      ...(await readTable(root, subject, own)),
+    );
+  }
+  // These come last, because a damaged index excuses them, and must not hide another difference.
+  for (const table of catalog)
+    sections.push({
+      topic: lookupTopic,
+      subject: table.name,
+      lines: await readLookups(root, table),
+    });
   return sections;
 }
 
-async function readBlobDefaults(root: Connection, table: string): Promise<Section> {
+async function readBlobDefaults(root: Connection, table: string): Promise<readonly string[]> {
   const [[, shown = ''] = []] = await readCells(
     root,
     `SHOW CREATE TABLE ${database}.${root.escapeId(table)}`,
   );
   // A cell is JSON text, in which a line ends with the two characters `\n`.
   const found = shown.matchAll(/` \w*(?:text|blob) [^`]*?DEFAULT (\(.*?\)),?(?: COMMENT|\\n)/g);
-  return { topic: 'defaults', subject: table, lines: [...found].map(([, text = '']) => text) };
+  return [...found].map(([, text = '']) => text);
 }
 
 /** Each column by itself, which names the type at fault, and then whole rows. */
@@ -149,7 +185,7 @@ async function readTable(
   const list = columns.map(
     ({ name, type }) => root.escapeId(name) + (type === 'float' ? ' * 1e0' : ''),
   );
-  const select = `SELECT ${list} FROM ${database}.${root.escapeId(table)}`;
+  const select = `SELECT ${list} FROM ${database}.${root.escapeId(table)} USE INDEX ()`;
   const rows = await readCells(root, select).catch(rowsOfDataError);
   const byColumn = columns.map(({ name, type, extra }, position) => ({
     topic: `${/auto_increment|(?:VIRTUAL|STORED) GENERATED/.exec(extra)?.[0] ?? type} values`,
@@ -159,25 +195,9 @@ async function readTable(
   return [...byColumn, { topic: 'rows', subject: table, lines: linesOf(rows) }];
 }
 
-/** MySQL accepts a new virtual column that it cannot compute for the rows that exist. */
 function rowsOfDataError(thrown: unknown): readonly string[][] {
-  const { errno, sqlState } = thrown as Record<string, unknown>;
-  if (!String(sqlState).startsWith('22')) throw thrown;
-  return [[`error ${errno}`]];
-}
-
-async function readCells(root: Connection, sql: string): Promise<readonly string[][]> {
-  const [rows] = await root.query({ sql, rowsAsArray: true, typeCast: (field) => field.buffer() });
-  return (rows as unknown as (Buffer | null)[][]).map((cells) => cells.map(textOf));
-}
-
-function textOf(cell: Buffer | null): string {
-  if (cell === null) return 'NULL';
-  return isUtf8(cell) ? JSON.stringify(cell.toString()) : `0x${cell.toString('hex')}`;
-}
-
-function linesOf(rows: readonly (readonly string[])[]): readonly string[] {
-  return rows.map((cells) => cells.join(' ')).sort();
+  if (!isDataError(thrown)) throw thrown;
+  return [[`error ${(thrown as Record<string, unknown>)['errno']}`]];
 }
 
 export function firstMismatch(left: Contents, right: Contents): Mismatch | null {

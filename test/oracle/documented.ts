@@ -1,180 +1,78 @@
-import type { Catalog, Table } from './catalog.ts';
-import type { Contents } from './contents.ts';
-import { type Find, repairKind, stopKind } from './finds.ts';
 import type { Answer } from './sessions.ts';
-import { renderStatement, type Statement } from './statement.ts';
+import type { Statement } from './statement.ts';
 
-// Everything in which the cluster may differ from the plain server, or may need a repair. Each
-// entry stands in docs/developing/sql.md, docs/known-issues.md or docs/concepts/guarantees.md.
-// What is not documented there is a fault, and never belongs here.
+// Everything in which the cluster's answers may differ from the plain server's: refusals, and the
+// wording of messages. Each entry stands in docs/developing/sql.md. A changed result, a repair or a
+// reseed is a fault whatever the manual says, and never belongs here.
 
 export interface Refusal {
   readonly code: string;
   /** A word that the error message and the documentation both contain. */
   readonly subject: string;
-  /** The refusal is accepted only if the session sent a matching statement. */
+  /** The refusal is accepted only for a statement that matches, or that runs one that does. */
   readonly cause: RegExp;
+  /** The session stays refused after the cause, until it sets the variable back. */
+  readonly isLasting?: boolean;
 }
 
 export const refusals: readonly Refusal[] = [
-  { code: 'PROXY_SETTING_REFUSED', subject: 'div_precision_increment', cause: /div_precision/ },
-  { code: 'PROXY_SETTING_REFUSED', subject: 'default_week_format', cause: /default_week_format/ },
-  // A pattern of database names; an escape in a name that stands inside a string.
-  { code: 'PROXY_STATEMENT_REFUSED', subject: 'GRANT', cause: /%`\.\*|\\\\_\w*`\.\*/ },
-];
-
-/** Stops and reseeds that the manual announces. */
-interface Repair {
-  readonly kinds: readonly string[];
-  /** Each must match a statement of the case, or what a node has logged about it. */
-  readonly causes: readonly RegExp[];
-  /** A stock replica has the fault too, but only by chance, or where it cannot be read. */
-  readonly mayEscapeStock?: boolean;
-}
-
-/** Matches a statement in a procedure, in a string for PREPARE, or beside another statement. */
-function notAlone({ source }: RegExp): RegExp {
-  return new RegExp(`(?:BEGIN |'|DO 0; )${source}|^${source}.*; SELECT`);
-}
-
-const numbering = /ALTER TABLE .*(?:AUTO_INCREMENT(?! =)|SERIAL)/;
-const likeTemporary = /CREATE TABLE \S+ LIKE pattern/;
-const createSelect = /CREATE TABLE \S+ (?:AS |\(.*\) )?SELECT/;
-const emptyPassword = /ALTER USER \S+ IDENTIFIED BY ''(?!\w)/;
-const emojiMember = /(?:ENUM|SET)\([^)]*[\u{10000}-\u{10FFFF}]/u;
-
-const repairs: readonly Repair[] = [
-  // The proxy cannot prepare these statements.
-  {
-    // If the primary dies before the verification, the numbers of the next primary count.
-    kinds: [repairKind, 'a failover leaves a difference in auto_increment values'],
-    causes: [new RegExp(`(?:BEGIN |')${numbering.source}`)],
-    mayEscapeStock: true,
-  },
-  {
-    kinds: [repairKind],
-    causes: [new RegExp(`${numbering.source}.*at the same time`)],
-    mayEscapeStock: true,
-  },
-  // The sort fails, because its copy cannot compute a stored column from a text that is no number.
-  { kinds: [repairKind], causes: [numbering, /\|\| '1'\) STORED/, /(?:INSERT|UPDATE) IGNORE/] },
-  { kinds: [repairKind], causes: [new RegExp(`'${emptyPassword.source}`)] },
-  { kinds: [repairKind], causes: [/'[\w,]*ANSI\b/, notAlone(createSelect)] },
-  { kinds: [repairKind, stopKind(13146)], causes: [notAlone(likeTemporary)] },
-  // MySQL logs a definition with `?` in place of the emoji.
-  ...[createSelect, likeTemporary, /sql_generate_invisible_primary_key/].map((printing) => ({
-    kinds: [repairKind, stopKind(1067), stopKind(1291)],
-    causes: [emojiMember, printing],
-    mayEscapeStock: true,
+  ...['div_precision_increment', 'default_week_format'].map((subject) => ({
+    code: 'PROXY_SETTING_REFUSED',
+    subject,
+    cause: new RegExp(subject),
+    isLasting: true,
   })),
-  // Before MySQL 9.6, a joined DELETE of a child that matches its parent only by the collation.
+  // A pattern of database names; an escape in a name that stands inside a string.
+  { code: 'PROXY_STATEMENT_REFUSED', subject: 'GRANT', cause: /%`\.\*|\\_\w*`\.\*/ },
+  // The proxy cannot replace the engine in a string that is prepared from a variable.
   {
-    kinds: [stopKind(1032)],
-    causes: [
-      /r\d+ \w*char.*ON DELETE (?:CASCADE|SET NULL)/i,
-      /DELETE (?:IGNORE )?\w, \w/,
-      /left to a cascade/,
-    ],
+    code: '3161',
+    subject: 'MEMORY',
+    cause: /^(?:PREPARE s FROM @|EXECUTE|CALL).*ENGINE = MEMORY/s,
   },
-  // Before MySQL 9.6, a program changes the keys of parents while their children are updated.
-  {
-    kinds: [1032, 1242, 1452].map(stopKind),
-    causes: [/retried with .*children follow the changed keys/],
-  },
-  // A function that runs for each row can update more than 100 rows of a keyless table at once.
-  {
-    kinds: [stopKind(1032)],
-    causes: [
-      /^CREATE FUNCTION .*UPDATE (?:IGNORE )?(\w+) x .*JOIN \1 y/,
-      /WHERE f\(\)/,
-      /retried with rows in the order of the primary$/,
-    ],
-  },
-  // The log has neither the values of a functional index nor always the time zone that gave them.
-  { kinds: [stopKind(1062)], causes: [/functional_index.*retried with .*time zone/] },
-  // MySQL logs no time zone for a prepared CREATE EVENT, so an applier keeps that of its thread.
-  {
-    kinds: [repairKind],
-    causes: [/^CREATE EVENT .*-- .*prepared|'CREATE EVENT /s, /primary in \w+\.nightly$/],
-    mayEscapeStock: true,
-  },
-  // MySQL logs a VECTOR with more dimensions than it accepts.
-  { kinds: [repairKind, stopKind(6137)], causes: [/VECTOR/, /CREATE TABLE .* UNION/] },
+  // The summary lists these by their messages.
+  { code: 'PROXY_NOT_REPLICATED', subject: '', cause: /\b(?:CREATE|ALTER|RENAME|GRANT) /i },
 ];
 
-/**
- * The incidents of a case that the manual announces. None is excused where a stock replica has
- * followed, and the nodes must still be equal in the end.
- */
-export function documentedRepairs(
-  statements: readonly Statement[],
-  incidents: readonly Find[],
-  hasStockFailed: boolean,
-): readonly Find[] {
-  const lines = [
-    ...statements.map(renderStatement),
-    ...incidents.flatMap(({ details }) => details),
-  ];
-  const occurs = (cause: RegExp): boolean => lines.some((line) => cause.test(line));
-  const announced = repairs
-    .filter(({ mayEscapeStock }) => hasStockFailed || mayEscapeStock)
-    .flatMap(({ kinds, causes }) => (causes.every(occurs) ? kinds : []));
-  return incidents.filter(({ kind }) => announced.includes(kind));
-}
+const kindLengthMax = 150;
 
 /**
- * MySQL damages an index on a computed value if rows are written under two settings that give
- * different values, and may then crash. That is a known issue, so a case keeps to one setting.
+ * The kind of a documented refusal; null for any other answer. `sent` ends with the statement that
+ * got the answer.
  */
-export function endangersIndex({ sql }: Statement, catalog: Catalog): boolean {
-  return catalog.flatMap(settingsOfIndexes).some((setting) => sql.includes(setting));
+export function refusalKind(sent: readonly Statement[], answer: Answer): string | null {
+  const { message = '' } = answer.aspects;
+  const texts = sent.map(({ sql }) => sql);
+  const last = texts.at(-1) ?? '';
+  // The text that such a statement runs is in one of the two before it.
+  const own = /^(?:PREPARE s FROM @|EXECUTE|CALL)/.test(last) ? texts.slice(-3) : [last];
+  const refusal = refusals.find(
+    ({ code, subject, cause, isLasting }) =>
+      `${answer.outcome} ${message}`.includes(code) &&
+      message.includes(subject) &&
+      cause.test((isLasting === true ? texts : own).toReversed().join('\n')),
+  );
+  if (refusal === undefined) return null;
+  if (refusal.subject !== '') return `${refusal.code}: ${refusal.subject}`;
+  return withoutNames(message.slice(message.indexOf(refusal.code)));
 }
 
-function settingsOfIndexes({ columns, indexedExpressions }: Table): readonly string[] {
-  return indexedExpressions.flatMap((expression) => {
-    const types = columns
-      .filter(({ name }) => expression.includes(`\`${name}\``))
-      .map(({ type }) => type)
-      .join();
-    return [
-      ...(types.includes('timestamp') ? ['time_zone'] : []),
-      ...(/time(?:stamp)?\(/.test(types) ? ['sql_mode'] : []),
-      ...(expression.includes('%M') ? ['lc_time_names'] : []),
-    ];
-  });
+/** Leaves out the sentence that all messages of a code share, the advice, and what is quoted. */
+function withoutNames(message: string): string {
+  const reason = message
+    .replace(/: (?:MySQL does not replicate this|the statement is rolled back)[^:(]*[:(]/, ': ')
+    .replaceAll(/`[^`]*`(?:\.`[^`]*`)?|\bshop_1\.\S+/g, '…')
+    .replaceAll(/ +/g, ' ');
+  return (reason.split(/; |\. /)[0] ?? '').slice(0, kindLengthMax);
 }
 
-/**
- * If a statement fails after its trigger has run ROLLBACK TO, MySQL keeps its rows but logs none.
- * The manual advises a rollback of the transaction, so a case sends one.
- */
-export function needsRollback(sent: readonly Statement[], { outcome }: Answer): boolean {
-  return outcome !== 'OK' && sent.some(({ sql }) => /^CREATE TRIGGER .*ROLLBACK TO/.test(sql));
-}
-
-/**
- * On MySQL 8, a cascade to a child whose indexed expression fails changes the rows, but logs none.
- * They stay changed if a handler hides the error. The manual advises against that handler.
- */
-export function hidesFailedCascade({ sql }: Statement, catalog: Catalog): boolean {
-  const canFail = ({ references, indexedExpressions }: Table): boolean =>
-    references.length > 0 && indexedExpressions.some((expression) => expression.includes(' / `'));
-  return /(?:FUNCTION|TRIGGER) .*HANDLER FOR SQLEXCEPTION/.test(sql) && catalog.some(canFail);
+/** The leader has rolled the statement back by a failover, and its session has ended. */
+export function isRejection({ aspects: { message = '' } }: Answer): boolean {
+  return message.startsWith('08') && message.includes('PROXY_NOT_REPLICATED');
 }
 
 /** Settings that every node has, and that the plain server is given too. */
 export const globalSettings: readonly string[] = ['--log-bin-trust-function-creators=ON'];
-
-/** `sent` ends with the statement that got the answer; an earlier one may be the reason. */
-export function isDocumentedRefusal(sent: readonly Statement[], { aspects }: Answer): boolean {
-  const { message = '' } = aspects;
-  return refusals.some(
-    ({ code, subject, cause }) =>
-      message.includes(`${code}:`) &&
-      message.includes(subject) &&
-      sent.some(({ sql }) => cause.test(sql)),
-  );
-}
 
 /**
  * Where MySQL denies a SET for lack of a privilege, the proxy names the way out, or accepts the
@@ -187,65 +85,52 @@ export function replacesDenial({ sql }: Statement, plain: Answer, cluster: Answe
 }
 
 /**
- * The proxy takes an escaped name in a grant literally, and makes a temporary table an InnoDB
- * table. This returns the statement that has the same effect on the plain server.
+ * The cluster has no patterns of database names, so it spells `shop\_1` as `shop_1`. Either grant
+ * opens that one database.
  */
-export function asTheProxySends(statement: Statement): Statement {
-  const sql = statement.sql
-    .replace(/(?<=ON `\w*)\\_/, '_')
-    .replace(/(?<=CREATE TEMPORARY TABLE \w+ ENGINE = )MEMORY/, 'InnoDB');
-  return { ...statement, sql };
+export function withLiteralName(statement: Statement): Statement {
+  return { ...statement, sql: statement.sql.replace(/(?<=ON `\w*)\\_/, '_') };
 }
 
-/** The proxy cannot replace the engine in a string that is prepared from a variable. */
-export function namesEngineInString({ sql }: Statement): boolean {
-  return /'CREATE TEMPORARY TABLE \w+ ENGINE = MEMORY/.test(sql);
+/**
+ * The cluster makes an InnoDB table for ENGINE = MEMORY, and so accepts columns that MEMORY cannot
+ * hold. If that is why the plain server has failed, this returns the statement to send instead.
+ */
+export function withInnoDb(statement: Statement, { outcome }: Answer): Statement | null {
+  const sql = statement.sql.replace('ENGINE = MEMORY', 'ENGINE = InnoDB');
+  const isLimit = ['error 1163', 'error 1118'].includes(outcome) && sql !== statement.sql;
+  return isLimit ? { ...statement, sql } : null;
 }
 
 /**
  * The proxy sends a prepared ALTER TABLE that replaces the AUTO_INCREMENT column as text, so MySQL
  * parses it again and repeats the warnings of PREPARE. It also adds statements of its own to a copy
- * of a temporary table. This returns what can still be compared.
+ * of a temporary table. There may be more warnings, but never fewer.
  */
-export function withoutRepeatedWarnings(statement: Statement, answer: Answer): Answer {
-  const { parameters, numbers, sql } = statement;
+export function withoutRepeatedWarnings(
+  { parameters, numbers, sql }: Statement,
+  plain: Answer,
+  cluster: Answer,
+): Answer {
   const replacesColumn = numbers !== undefined && /\b(?:MODIFY|DROP)\b.*\bADD\b/s.test(sql);
-  const isParsedAgain = parameters !== undefined && replacesColumn;
-  if (!isParsedAgain && !likeTemporary.test(sql)) return answer;
-  const { warnings: _count, summary: _withCount, ...aspects } = answer.aspects;
-  return { ...answer, aspects };
+  const mayRepeat = (parameters !== undefined && replacesColumn) || /LIKE pattern/.test(sql);
+  const { warnings = '', summary = '' } = plain.aspects;
+  if (!(mayRepeat && Number(cluster.aspects['warnings']) > Number(warnings))) return cluster;
+  const rest = cluster.aspects['summary']?.replace(
+    /Warnings: \d+/,
+    /Warnings: \d+|$/.exec(summary)?.[0] ?? '',
+  );
+  return { ...cluster, aspects: { ...cluster.aspects, warnings, summary: rest ?? '' } };
 }
 
 /** On MySQL 8, an error about an empty password names the account twice. */
-export function withAccountOnce({ sql }: Statement, answer: Answer): Answer {
+export function withAccountOnce({ sql, runs = sql }: Statement, answer: Answer): Answer {
   const { message } = answer.aspects;
-  if (message === undefined || !(emptyPassword.test(sql) || sql.startsWith('CALL'))) return answer;
+  if (message === undefined || !/ALTER USER \S+ IDENTIFIED BY ''(?!\w)/.test(runs)) return answer;
   return {
     ...answer,
     aspects: { message: message.replace(/(?<=USER failed for )(.+),\1$/, '$1') },
   };
-}
-
-/**
- * Before an ALTER TABLE that numbers rows and follows other statements, the proxy runs one of its
- * own, in which MySQL writes the strings of CHECK constraints with another character set. That
- * shows if the client's statement then fails. This returns what can still be compared.
- */
-export function withoutRewrittenChecks(
-  session: { readonly statements: readonly Statement[]; readonly answers: readonly Answer[] },
-  contents: Contents,
-): Contents {
-  const hasFailed = session.statements.some(
-    ({ numbers, sql }, at) =>
-      numbers !== undefined &&
-      sql.includes('; ALTER TABLE') &&
-      session.answers[at]?.aspects['message'] !== undefined,
-  );
-  return contents.map((section) =>
-    hasFailed && section.topic === 'checks'
-      ? { ...section, lines: section.lines.map((line) => line.replace(/\b_\w+(?=\\+')/g, '')) }
-      : section,
-  );
 }
 
 /** The cluster looks up no host names. */

@@ -1,4 +1,4 @@
-import type { Mismatch } from './contents.ts';
+import { lookupTopic, type Mismatch } from './contents.ts';
 import type { Answer } from './sessions.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
@@ -12,6 +12,17 @@ export interface Find {
 }
 
 export const repairKind = 'the data of a node is repaired';
+
+export const restoreFailure = 'a restore fails';
+
+/** What an index can cause whose entries contradict its table. Rows must be equal even then. */
+export function mayFollowDamage({ kind }: Find): boolean {
+  return (
+    kind.endsWith(lookupTopic) ||
+    kind.startsWith('a replica stops') ||
+    [repairKind, restoreFailure].includes(kind)
+  );
+}
 
 export function stopKind(errorNumber: number): string {
   return `a replica stops with error ${errorNumber}`;

@@ -3,7 +3,10 @@ import { type Find, repairKind, stopFind } from './finds.ts';
 
 type LogLine = Readonly<Record<string, unknown>>;
 
-/** Stops and repairs, read from the nodes' logs because a short one can escape `status`. */
+export const retryKind = 'an applier is retried';
+export const rejectionKind = 'the leader rejects a statement';
+
+/** Stops, retries, repairs and rejections, from the nodes' logs, because `status` misses some. */
 export class Incidents {
   readonly #cluster: BinraftCluster;
   readonly #linesRead = new Map<string, number>();
@@ -28,7 +31,12 @@ function findOf(node: string, { event, number, error, form, reason }: LogLine): 
     case 'applier-stands-still':
       return stopFind(Number(number), `${node}: ${error}`);
     case 'applier-retries':
-      return stopFind(Number(number), `${node}: ${error}; retried with ${form}`);
+      return {
+        kind: `${retryKind} after error ${number}`,
+        details: [`${node}: ${error}; ${form}`],
+      };
+    case 'statement-rejected':
+      return { kind: rejectionKind, details: [`${node}: ${reason}`] };
     case 'reseed-wanted':
     case 'server-condemned':
       return { kind: repairKind, details: [`${node}: ${reason}`] };

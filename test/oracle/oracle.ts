@@ -2,35 +2,45 @@ import { isDeepStrictEqual } from 'node:util';
 import type { TestClusterOptions } from '../support/binraft-cluster.ts';
 import { type CaseRunner, crashVerdict, type Ending, type Verdict } from './case-runner.ts';
 import { type ClusterRun, ClusterSide } from './cluster-side.ts';
-import { type Contents, firstMismatch } from './contents.ts';
-import {
-  documentedRepairs,
-  isDocumentedRefusal,
-  namesEngineInString,
-  replacesDenial,
-  withAccountOnce,
-  withoutRepeatedWarnings,
-  withoutRewrittenChecks,
-} from './documented.ts';
-import { answerFind, contentsFind, type Find, firstOfEachKind } from './finds.ts';
+import { type Comparison, compareWithPlain } from './comparison.ts';
+import { isRejection } from './documented.ts';
+import { type Find, firstOfEachKind, mayFollowDamage } from './finds.ts';
 import type { Step } from './generator/choices.ts';
-import type { Expectation } from './plain-side.ts';
-import type { Answer } from './sessions.ts';
-import type { Statement } from './statement.ts';
-import { asynchronousReplication, StockReplica, type StockRun } from './stock-replica.ts';
+import { type Expectation, PlainSide, type Variation } from './plain-side.ts';
+import { locales, type Statement } from './statement.ts';
 
 /** An answer that the plain server gives once in ten runs is missed in 0.2 % of the cases. */
 const repeatsMax = 60;
 
-/** A cluster and a plain server with a stock replica, side by side. */
+const sortVariations: readonly Variation[] = [{ sorts: 'all' }, { sorts: 'none' }];
+const allVariations: readonly Variation[] = [
+  ...sortVariations,
+  ...Array.from({ length: repeatsMax }, (_, repeat) => ({
+    reopensAt: (at: number) => at % repeatsMax === repeat,
+  })),
+];
+
+const damagedIndex: Find = { kind: 'a plain MySQL damages its own index too', details: [] };
+const cachedLocale: Find = {
+  kind: "a plain MySQL's own result depends on the locale of the session that opened a table",
+  details: [],
+};
+
+interface Effort {
+  readonly ending: Ending;
+  /** How the plain server runs the case again if the cluster differs from it. */
+  readonly variations: readonly Variation[];
+}
+
+/** A cluster and a plain server, side by side. */
 export class Oracle implements CaseRunner {
   readonly #options: TestClusterOptions;
-  readonly #plain: StockReplica;
+  readonly #plain: PlainSide;
   #cluster: ClusterSide;
   /** Set after a find, which may have left the cluster unfit for another case. */
   #needsReset = false;
 
-  private constructor(options: TestClusterOptions, plain: StockReplica, cluster: ClusterSide) {
+  private constructor(options: TestClusterOptions, plain: PlainSide, cluster: ClusterSide) {
     this.#options = options;
     this.#plain = plain;
     this.#cluster = cluster;
@@ -39,31 +49,14 @@ export class Oracle implements CaseRunner {
   static async start(options: TestClusterOptions): Promise<Oracle> {
     await using stack = new AsyncDisposableStack();
     const cluster = stack.use(await ClusterSide.start(options));
-    const plain = await StockReplica.start(
-      asynchronousReplication,
-      await cluster.administratorGrants(),
-    );
+    const plain = await PlainSide.start(await cluster.administratorGrants());
     stack.move();
     return new Oracle(options, plain, cluster);
   }
 
   /** Reports a difference from the plain server only if that server repeats its own answer. */
   async check(steps: readonly Step[], ending: Ending = 'none'): Promise<Verdict> {
-    const expected = await this.#plain.run(steps);
-    if (expected.contents === null) return crashVerdict(expected);
-    const actual = await this.#runOnCluster(expected.statements, ending);
-    const verdict = verdictOf(expected, actual);
-    const differsFromPlain = ({ finds }: Verdict): boolean =>
-      finds.some((find) => !actual.finds.includes(find) && !actual.incidents.includes(find));
-    if (!differsFromPlain(verdict)) return verdict;
-    for (let repeat = 0; repeat < repeatsMax; repeat += 1) {
-      const again = await this.#plain.run(steps, (at) => at % repeatsMax === repeat);
-      if (again.contents === null) return crashVerdict(again);
-      if (!isDeepStrictEqual(again.statements, expected.statements)) continue;
-      const other = verdictOf(again, actual);
-      if (!differsFromPlain(other)) return other;
-    }
-    return verdict;
+    return await this.#judge(await this.#plain.run(steps), { ending, variations: allVariations });
   }
 
   async checkOnce(
@@ -72,12 +65,73 @@ export class Oracle implements CaseRunner {
     ending: Ending = 'none',
   ): Promise<Verdict> {
     const expected = await this.#plain.run(steps);
-    if (expected.contents === null) return crashVerdict(expected);
     const key = JSON.stringify(expected.statements);
     const verdict =
-      known.get(key) ?? verdictOf(expected, await this.#runOnCluster(expected.statements, ending));
+      known.get(key) ?? (await this.#judge(expected, { ending, variations: sortVariations }));
     known.set(key, verdict);
     return verdict;
+  }
+
+  async #judge(expected: Expectation, effort: Effort): Promise<Verdict> {
+    if (expected.contents === null) return crashVerdict(expected);
+    const actual = await this.#runOnCluster(expected.statements, effort.ending);
+    const executed = executedSteps(expected, actual);
+    const first = actual.refusals.size === 0 ? expected : await this.#plain.run(executed);
+    if (first.contents === null) return crashVerdict(first);
+    const { comparison, limits } = await this.#compare(first, { actual, executed }, effort);
+    const verdict: Verdict = {
+      statements: expected.statements.slice(0, actual.answers.length),
+      answers: actual.answers,
+      isFullyCompared: comparison.isFullyCompared,
+      finds: firstOfEachKind([...comparison.finds, ...actual.finds]),
+      documented: firstOfEachKind([...actual.retries, ...limits]),
+      refusals: firstOfEachKind([...actual.refusals.values(), ...actual.streamRefusals]),
+    };
+    if (!verdict.finds.some(mayFollowDamage)) return verdict;
+    const checked = await this.#plain.run(executed, { checksIndexes: true });
+    if (checked.hasDamage !== true && checked.contents !== null) return verdict;
+    // What follows from the damage is not the cluster's fault. The steps before it must be right.
+    const sound = stepsOf(expected).slice(0, checked.stepLengths.length - 1);
+    const before = await this.#judge(await this.#plain.run(sound), effort);
+    const others = verdict.finds.filter((find) => !mayFollowDamage(find));
+    return {
+      ...verdict,
+      finds: firstOfEachKind([...before.finds, ...others]),
+      documented: [...verdict.documented, damagedIndex],
+    };
+  }
+
+  async #compare(
+    first: Expectation,
+    { actual, executed }: { readonly actual: ClusterRun; readonly executed: readonly Step[] },
+    { variations }: Effort,
+  ): Promise<{ readonly comparison: Comparison; readonly limits: readonly Find[] }> {
+    const comparison = compareWithPlain(first, actual);
+    if (comparison.finds.length === 0) return { comparison, limits: [] };
+    if (await this.#dependsOnTableCache(first, executed))
+      return { comparison: { finds: [], isFullyCompared: false }, limits: [cachedLocale] };
+    for (const variation of variations) {
+      const again = await this.#plain.run(executed, variation);
+      const other = compareWithPlain(again, actual);
+      if (again.contents !== null && other.finds.length === 0)
+        return { comparison: other, limits: [] };
+    }
+    return { comparison, limits: [] };
+  }
+
+  /** DAYNAME and MONTHNAME in a definition keep the locale of the session that opened the table. */
+  async #dependsOnTableCache(
+    { statements }: Expectation,
+    steps: readonly Step[],
+  ): Promise<boolean> {
+    const occurs = (text: RegExp): boolean => statements.some(({ sql }) => text.test(sql));
+    if (!occurs(/TABLE .*(?:DAY|MONTH)NAME\(/s) || !occurs(/lc_time_names/)) return false;
+    const results: unknown[] = [];
+    for (const opensIn of locales) {
+      const { answers, contents } = await this.#plain.run(steps, { opensIn });
+      results.push({ answers, contents });
+    }
+    return !isDeepStrictEqual(results[0], results[1]);
   }
 
   async #runOnCluster(statements: readonly Statement[], ending: Ending): Promise<ClusterRun> {
@@ -101,53 +155,26 @@ export class Oracle implements CaseRunner {
   }
 }
 
-function verdictOf(expected: StockRun, actual: ClusterRun): Verdict {
-  const { answers, contents, incidents } = actual;
-  const { statements, stockFind } = expected;
-  const { finds, isFullyCompared } = compareAnswers(expected, answers);
-  if (isFullyCompared && contents !== null) finds.push(...compareContents(expected, contents));
-  const seen = [...actual.finds, ...incidents];
-  const documented = documentedRepairs(statements, seen, stockFind !== null);
-  finds.push(...seen.filter((find) => !documented.includes(find)));
-  return {
-    statements,
-    answers,
-    isFullyCompared,
-    stockFind,
-    finds: firstOfEachKind(finds),
-    documented: firstOfEachKind(documented),
-  };
+/** Steps that give these statements, whatever tables exist. */
+function stepsOf({
+  statements,
+  stepLengths,
+}: Pick<Expectation, 'statements' | 'stepLengths'>): readonly Step[] {
+  const rest = [...statements];
+  return stepLengths.map((length) => rest.splice(0, length)).map((written) => () => written);
 }
 
-/** The comparison ends where the two sides stop executing the same statements in the same order. */
-function compareAnswers(
-  { statements, answers }: Expectation,
-  actual: readonly Answer[],
-): { readonly finds: Find[]; readonly isFullyCompared: boolean } {
-  const finds: Find[] = [];
-  for (const [position, statement] of statements.entries()) {
-    const [plain, cluster] = [answers[position], actual[position]];
-    if (plain === undefined || cluster === undefined) throw new Error('an answer is missing');
-    const sent = statements.slice(0, position + 1);
-    const isRefused = isDocumentedRefusal(sent, cluster) || namesEngineInString(statement);
-    if (isRefused || statement.isRacing === true) return { finds, isFullyCompared: false };
-    if (replacesDenial(statement, plain, cluster)) continue;
-    const find = answerFind(
-      statement,
-      withoutRepeatedWarnings(statement, plain),
-      withAccountOnce(statement, cluster),
-    );
-    if (find !== null) finds.push(find);
-    if (plain.outcome !== cluster.outcome) return { finds, isFullyCompared: false };
-  }
-  return { finds, isFullyCompared: true };
-}
-
-function compareContents(expected: Expectation, actual: Contents): readonly Find[] {
-  const comparable = (contents: Contents): Contents =>
-    withoutRewrittenChecks(expected, contents).filter(({ topic }) => topic !== 'passwords');
-  const mismatch = firstMismatch(comparable(expected.contents ?? []), comparable(actual));
-  if (mismatch === null) return [];
-  const sides = ['the plain server', 'the cluster'] as const;
-  return [contentsFind('the cluster differs from the plain server', sides, mismatch)];
+/**
+ * What the cluster claims to have done. A refused statement has no effect. One that the leader has
+ * rejected has only ended its session's transaction, as all DDL does before it begins.
+ */
+function executedSteps(expected: Expectation, { answers, refusals }: ClusterRun): readonly Step[] {
+  const statements = answers.flatMap((answer, position): readonly Statement[] => {
+    const statement = expected.statements[position];
+    if (statement === undefined) return [];
+    if (!refusals.has(position)) return [statement];
+    const { session = 0, isRacing = false } = statement;
+    return [{ sql: isRejection(answer) ? 'COMMIT' : '', session, isRacing }];
+  });
+  return stepsOf({ ...expected, statements });
 }

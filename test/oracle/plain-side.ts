@@ -2,26 +2,52 @@ import type { Connection } from 'mysql2/promise';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import { type Contents, readContents } from './contents.ts';
-import {
-  asTheProxySends,
-  endangersIndex,
-  globalSettings,
-  hidesFailedCascade,
-  needsRollback,
-  withoutHostNames,
-} from './documented.ts';
+import { globalSettings, withInnoDb, withLiteralName, withoutHostNames } from './documented.ts';
 import type { Step } from './generator/choices.ts';
+import { hasDamagedIndex } from './index-lookups.ts';
+import { type NumberedRows, readNumberedRows } from './numbered-rows.ts';
 import { sortBeforeNumbering } from './plain-sort.ts';
 import { reset } from './reset.ts';
-import { type Answer, type Login, Sessions } from './sessions.ts';
-import type { Statement } from './statement.ts';
+import { type Answer, createBuilder, type Login, Sessions } from './sessions.ts';
+import { quoteName, type Statement } from './statement.ts';
 
 /** A case as the plain server has run it. */
 export interface Expectation {
   readonly statements: readonly Statement[];
   readonly answers: readonly Answer[];
+  /** The number of statements in each step. */
+  readonly stepLengths: readonly number[];
+  /** The tables without a key whose rows were numbered, by the position of the statement. */
+  readonly numbered: ReadonlyMap<number, NumberedRows | null>;
   /** Null if the server crashed. The case then ends with the step that crashed it. */
   readonly contents: Contents | null;
+  /** The case has ended early, because its last step has damaged an index. */
+  readonly hasDamage?: boolean;
+}
+
+/** Other ways to run the same case. None of them changes what a client may expect. */
+export interface Variation {
+  /** The server opens its tables again before the steps at the positions that this chooses. */
+  readonly reopensAt?: (at: number) => boolean;
+  /** Before each step, its sessions open all tables under this locale. */
+  readonly opensIn?: string;
+  /** Whether tables are sorted before they are numbered. Default: unless by CALL or EXECUTE. */
+  readonly sorts?: 'all' | 'none';
+  /** Looks for a damaged index after each step. */
+  readonly checksIndexes?: boolean;
+}
+
+interface Transcript {
+  readonly statements: Statement[];
+  readonly answers: Answer[];
+  readonly stepLengths: number[];
+  readonly numbered: Map<number, NumberedRows | null>;
+}
+
+interface StepContext {
+  readonly catalog: Catalog;
+  readonly sessions: Sessions;
+  readonly variation: Variation;
 }
 
 const account = { user: 'administrator', password: 'plain' };
@@ -54,7 +80,7 @@ export class PlainSide implements AsyncDisposable {
     const server = stack.use(await StockMySql.start({ options: [...plainOptions, ...options] }));
     const root = await server.connect();
     await root.query(`CREATE USER ${account.user} IDENTIFIED BY '${account.password}'`);
-    for (const grant of grants) await root.query(grant);
+    for (const grant of [...grants, ...createBuilder]) await root.query(grant);
     stack.move();
     return new PlainSide(server, root);
   }
@@ -63,44 +89,78 @@ export class PlainSide implements AsyncDisposable {
     return this.#server.port;
   }
 
-  /**
-   * Turns steps into statements one at a time, each for the tables that exist by then. The server
-   * opens its tables again before the steps that `reopensAt` chooses by their position.
-   */
-  async run(steps: readonly Step[], reopensAt?: (at: number) => boolean): Promise<Expectation> {
+  /** Turns steps into statements one at a time, each for the tables that exist by then. */
+  async run(steps: readonly Step[], variation: Variation = {}): Promise<Expectation> {
     await reset(this.root);
-    const statements: Statement[] = [];
-    const answers: Answer[] = [];
-    let catalog: Catalog = [];
+    const transcript: Transcript = {
+      statements: [],
+      answers: [],
+      stepLengths: [],
+      numbered: new Map(),
+    };
     await using sessions = new Sessions(this.#login);
-    const send = async (statement: Statement): Promise<Answer> => {
-      await sortBeforeNumbering(statement, catalog, sessions);
-      const answer = withoutHostNames(await sessions.send(asTheProxySends(statement)));
+    let catalog: Catalog = [];
+    try {
+      for (const [at, step] of steps.entries()) {
+        // Between steps no session holds LOCK TABLES, for which this would wait.
+        if (variation.reopensAt?.(at)) await this.root.query('FLUSH LOCAL TABLES');
+        const written = step(catalog);
+        await this.#runStep(written, { catalog, sessions, variation }, transcript);
+        catalog = await this.#catalogAfter(written, catalog);
+        if (variation.checksIndexes && (await this.#hasDamage(catalog)))
+          return { ...transcript, contents: [], hasDamage: true };
+      }
+      return { ...transcript, contents: await readContents(this.root) };
+    } catch (thrown) {
+      if (await this.#restartIfCrashed()) return { ...transcript, contents: null };
+      throw thrown;
+    }
+  }
+
+  /** Rejects if the server has crashed. */
+  async #runStep(
+    written: readonly Statement[],
+    context: StepContext,
+    { statements, answers, stepLengths, numbered }: Transcript,
+  ): Promise<void> {
+    const { catalog, sessions, variation } = context;
+    if (variation.opensIn !== undefined) await this.#reopen(written, context, variation.opensIn);
+    stepLengths.push(written.length);
+    for (const statement of written) {
+      const keyless = catalog.find(
+        ({ name, columns }) =>
+          quoteName(name) === statement.numbers && !columns.some(({ isKey }) => isKey),
+      );
+      const sorts = variation.sorts ?? (statement.runs === undefined ? 'all' : 'none');
+      if (keyless && sorts === 'all') await sortBeforeNumbering(statement, keyless, sessions);
+      const answer = await send(statement, sessions);
+      if (keyless && answer.outcome === 'OK')
+        numbered.set(answers.length, await readNumberedRows(this.root, quoteName(keyless.name)));
       statements.push(statement);
       answers.push(answer);
-      return answer;
-    };
-    for (const [at, step] of steps.entries()) {
-      // Between steps no session holds LOCK TABLES, for which this would wait.
-      if (reopensAt?.(at)) await this.root.query('FLUSH LOCAL TABLES');
-      const written = step(catalog);
-      if (
-        written.some(
-          (statement) =>
-            endangersIndex(statement, catalog) || hidesFailedCascade(statement, catalog),
-        )
-      )
-        continue;
-      for (const statement of written) {
-        const answer = await send(statement);
-        if (needsRollback(statements, answer))
-          await send({ sql: 'ROLLBACK', session: statement.session ?? 0 });
-      }
-      if (answers.at(-1)?.outcome !== 'OK' && (await this.#restartIfCrashed()))
-        return { statements, answers, contents: null };
-      catalog = await this.#catalogAfter(written, catalog);
     }
-    return { statements, answers, contents: await readContents(this.root) };
+    if (answers.at(-1)?.outcome !== 'OK') await this.root.ping();
+  }
+
+  /** MySQL keeps an opened table for the sessions whose ids are equal modulo 16. */
+  async #reopen(
+    written: readonly Statement[],
+    { catalog, sessions }: StepContext,
+    locale: string,
+  ): Promise<void> {
+    await this.root.query('FLUSH LOCAL TABLES');
+    const sql = [
+      `SET @locale = @@lc_time_names, lc_time_names = '${locale}'`,
+      ...catalog.map(({ name }) => `SELECT 1 FROM ${quoteName(name)} LIMIT 0`),
+      'SET lc_time_names = @locale',
+    ].join('; ');
+    for (const session of new Set(written.map((statement) => statement.session ?? 0)))
+      await sessions.send({ sql, session });
+  }
+
+  async #hasDamage(catalog: Catalog): Promise<boolean> {
+    for (const table of catalog) if (await hasDamagedIndex(this.root, table)) return true;
+    return false;
   }
 
   async #catalogAfter(written: readonly Statement[], before: Catalog): Promise<Catalog> {
@@ -123,4 +183,10 @@ export class PlainSide implements AsyncDisposable {
     this.root.destroy();
     await this.#server[Symbol.asyncDispose]();
   }
+}
+
+async function send(statement: Statement, sessions: Sessions): Promise<Answer> {
+  const answer = await sessions.send(withLiteralName(statement));
+  const other = withInnoDb(statement, answer);
+  return withoutHostNames(other === null ? answer : await sessions.send(other));
 }

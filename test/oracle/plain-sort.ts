@@ -1,5 +1,5 @@
 import { recomputedRowQuery, sortSettings } from '../../proxy/core/guard/sort-steps.ts';
-import type { Catalog } from './catalog.ts';
+import type { Table } from './catalog.ts';
 import type { Sessions } from './sessions.ts';
 import { quoteName, type Statement } from './statement.ts';
 
@@ -8,16 +8,15 @@ import { quoteName, type Statement } from './statement.ts';
  * change one. This makes the plain server do the same.
  */
 export async function sortBeforeNumbering(
-  { numbers, sql, session = 0 }: Statement,
-  catalog: Catalog,
+  { sql: sent, runs: sql = sent, session = 0 }: Statement,
+  { name: table, columns }: Table,
   sessions: Sessions,
 ): Promise<void> {
-  const columns = catalog.find(({ name }) => quoteName(name) === numbers)?.columns ?? [];
+  const numbers = quoteName(table);
   const numbered = columns.find(({ name }) =>
     new RegExp(`MODIFY ${quoteName(name)} [^,]*AUTO_INCREMENT`).test(sql),
   );
-  if (numbers === undefined || numbered?.isAutoIncrement || columns.some(({ isKey }) => isKey))
-    return;
+  if (numbered?.isAutoIncrement) return;
   const order = columns
     .filter(({ type, isGenerated }) => !isGenerated && !/^(?:json|vector|geom|point)/.test(type))
     .map(({ name }) => quoteName(name));

@@ -7,12 +7,14 @@ import { renderTable } from '../../cli/text/table.ts';
 import { createTerminal } from '../../cli/text/terminal.ts';
 import { chooseMysql } from '../run/other-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
 import { type CaseRunner, successCount, type Verdict } from './case-runner.ts';
+import { caseFamilies } from './generator/cases.ts';
 import { Oracle } from './oracle.ts';
+import { extractRelease } from './program.ts';
 import {
   type CaseId,
   endingOf,
+  familyOf,
   renderCounterexample,
   runCase,
   shrink,
@@ -22,14 +24,16 @@ import { StockReplica } from './stock-replica.ts';
 
 const usage = `npm run test:oracle -- [options]
 
-Runs generated SQL on a cluster and on a plain MySQL server with a stock replica. Compares the
-answers, the data, and the nodes with each other, and shrinks what differs to a few statements. A
-stopped applier and a reseed are finds too.
+Runs generated SQL on a cluster and on a plain MySQL server, and compares their answers and data.
+Compares the primary with its replicas, with a restore from the log and with the change stream.
+Shrinks what differs to a few statements. A stopped applier and a repair are finds too.
 
   --minutes N          start new cases for this long (default: 5)
   --seed N             generate the same cases as an earlier run (default: a random seed)
   --case N             run only this case of the seed; may be given several times
-  --release COMMIT     test this commit of binraft instead of the working tree
+  --family NAME        run only the cases of this family; may be given several times. There are:
+                       ${[...new Set(caseFamilies.map(({ name }) => name))].join(', ')}
+  --release COMMIT     test this commit of binraft, from 0.7.0 on, instead of the working tree
   --mysql VERSION      test this series of MySQL, such as 8.4, or the mysqld at this path.
                        Several share the minutes; "usual" is that of the other tests: usual,8.4
   --stock              test a stock MySQL replica instead of binraft
@@ -45,6 +49,7 @@ interface Options {
   readonly minutes: number;
   readonly seed: number;
   readonly caseNumbers: readonly number[];
+  readonly families: readonly string[];
   readonly release: string | undefined;
   readonly mysqls: readonly string[];
   readonly testsStock: boolean;
@@ -57,10 +62,12 @@ interface Options {
 
 const usualMysql = 'usual';
 const terminal = createTerminal(process.stdout, { noColor: process.env['NO_COLOR'] !== undefined });
-const totals = { cases: 0, fullyCompared: 0, statements: 0, succeeded: 0, documented: 0, stock: 0 };
+const totals = { cases: 0, fullyCompared: 0, statements: 0, succeeded: 0 };
 const endingCounts = { none: 0, kill: 0, restore: 0 };
 /** The numbers of the cases that showed each kind of find. */
 const casesByKind = new Map<string, number[]>();
+const casesByRefusal = new Map<string, number[]>();
+const casesByLimit = new Map<string, number[]>();
 
 process.exitCode = await main();
 
@@ -70,7 +77,7 @@ async function main(): Promise<number> {
   if (options.mysqls.length > 1) return await searchEach(options);
   const [mysql = usualMysql] = options.mysqls;
   if (mysql !== usualMysql) await chooseMysql(mysql);
-  using release = options.release === undefined ? null : new ReleasedProgram(options.release);
+  using release = options.release === undefined ? null : extractRelease(options.release);
   terminal.line(`Seed ${options.seed}. Starting the servers.`);
   await using runner = options.testsStock
     ? await StockReplica.start()
@@ -107,13 +114,15 @@ async function searchEach({ mysqls, minutes }: Options): Promise<number> {
 
 /** The cases to run, each with the share of the run that is over after it. */
 function* schedule(options: Options): Generator<{ number: number; share: () => number }> {
-  const { caseNumbers, minutes } = options;
+  const { caseNumbers, families, minutes, seed } = options;
   for (const [done, number] of caseNumbers.entries())
     yield { number, share: () => (done + 1) / caseNumbers.length };
   if (caseNumbers.length > 0) return;
   const start = performance.now();
   const share = (): number => (performance.now() - start) / (minutes * 60_000);
-  for (let number = 1; share() < 1; number += 1) yield { number, share };
+  for (let number = 1; share() < 1; number += 1)
+    if (families.length === 0 || families.includes(familyOf({ seed, number }).name))
+      yield { number, share };
 }
 
 async function tryCase(
@@ -125,18 +134,16 @@ async function tryCase(
   const verdict = await runCase(runner, id);
   count(verdict);
   if (!options.testsStock) endingCounts[endingOf(id)] += 1;
-  for (const { kind } of verdict.documented)
-    terminal.line(`Case ${id.number}: ${kind}, which is a known limit.`);
+  for (const { kind } of verdict.documented) casesByLimit.getOrInsert(kind, []).push(id.number);
+  for (const { kind } of verdict.refusals) casesByRefusal.getOrInsert(kind, []).push(id.number);
   const wanted = verdict.finds.filter(({ kind }) =>
     options.kinds.some((text) => kind.includes(text)),
   );
   // The finds of one case usually have one cause, so only one of them is shrunk.
   const find = wanted.find(({ kind }) => !casesByKind.has(kind) || options.caseNumbers.length > 0);
-  for (const { kind } of wanted)
-    casesByKind.set(kind, [...(casesByKind.get(kind) ?? []), id.number]);
+  for (const { kind } of wanted) casesByKind.getOrInsert(kind, []).push(id.number);
   if (find === undefined) return;
-  const onStock = verdict.stockFind ? 'fails too' : 'follows';
-  terminal.line(`Case ${id.number}: ${find.kind}. A stock replica ${onStock}. Shrinking.`);
+  terminal.line(`Case ${id.number}: ${find.kind}. Shrinking.`);
   const found = { id, find, statements: verdict.statements };
   const limitMs = options.shrinkSeconds * 1000;
   const quick = stock && (await shrinkOnStock({ stock, cluster: runner }, id, limitMs));
@@ -145,33 +152,34 @@ async function tryCase(
 }
 
 function count(verdict: Verdict): void {
-  const { statements, isFullyCompared, documented } = verdict;
+  const { statements, isFullyCompared } = verdict;
   totals.cases += 1;
-  totals.stock += verdict.stockFind ? 1 : 0;
   totals.fullyCompared += isFullyCompared ? 1 : 0;
   totals.statements += statements.length;
   totals.succeeded += successCount(verdict);
-  totals.documented += documented.length > 0 ? 1 : 0;
 }
 
 function printSummary({ seed }: Options): void {
   terminal.line(
     `\nSeed ${seed}: ${totals.cases} cases, of which ${totals.fullyCompared} were compared with the plain server to their end.
-${totals.statements} statements, of which ${totals.succeeded} succeeded. ${totals.documented} cases met a known limit.
-A stock replica stopped or differed in ${totals.stock} cases.
-${endingCounts.kill} cases ended with a kill of the primary, and ${endingCounts.restore} with a restore.\n`,
+${totals.statements} statements, of which ${totals.succeeded} succeeded.
+${endingCounts.kill} cases ended with a kill of the primary, and ${endingCounts.restore} with the commands backup and restore.\n`,
   );
-  const rows = [...casesByKind].map(([kind, numbers]) => [
+  printKinds('refusal', casesByRefusal);
+  printKinds('delay, or fault of a plain MySQL', casesByLimit);
+  printKinds('kind of find', casesByKind);
+  if (casesByKind.size === 0) terminal.line('Nothing was found.');
+}
+
+function printKinds(heading: string, cases: ReadonlyMap<string, readonly number[]>): void {
+  if (cases.size === 0) return;
+  const rows = [...cases].map(([kind, numbers]) => [
     kind,
     String(numbers.length),
     numbers.slice(0, 5).join(' '),
   ]);
   const colours = terminal.hasColours;
-  terminal.line(
-    rows.length === 0
-      ? 'Nothing was found.'
-      : renderTable(['kind of find', 'cases', 'the first cases'], rows, { colours }),
-  );
+  terminal.line(`${renderTable([heading, 'cases', 'the first cases'], rows, { colours })}\n`);
 }
 
 /** The first SIGINT or SIGTERM ends the run after the current case, with its summary. */
@@ -192,6 +200,7 @@ function readOptions(): Options | null {
         minutes: { type: 'string', default: '5' },
         seed: { type: 'string', default: String(randomInt(1_000_000)) },
         case: { type: 'string', multiple: true, default: [] },
+        family: { type: 'string', multiple: true, default: [] },
         release: { type: 'string' },
         mysql: { type: 'string', default: usualMysql },
         stock: { type: 'boolean', default: false },
@@ -204,10 +213,13 @@ function readOptions(): Options | null {
       },
     });
     if (values.help) throw new Error('');
+    const unknown = values.family.find((one) => caseFamilies.every(({ name }) => name !== one));
+    if (unknown !== undefined) throw new Error(`there is no family "${unknown}"`);
     return {
       minutes: numberOf('minutes', values.minutes),
       seed: numberOf('seed', values.seed),
       caseNumbers: values.case.map((text) => numberOf('case', text)),
+      families: values.family,
       release: values.release,
       mysqls: values.mysql.split(','),
       testsStock: values.stock,

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import type { CaseRunner, Ending, Verdict } from './case-runner.ts';
 import type { Find } from './finds.ts';
-import { caseFamilies } from './generator/cases.ts';
+import { type CaseFamily, caseFamilies } from './generator/cases.ts';
 import { at, type Step } from './generator/choices.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
@@ -26,7 +26,7 @@ function parametersOf({ seed, number }: CaseId): { seed: number; numRuns: number
   return { seed: crc32(`${seed}/${number}`) | 0, numRuns: 1 };
 }
 
-function casesOf({ number }: CaseId): fc.Arbitrary<readonly Step[]> {
+export function familyOf({ number }: CaseId): CaseFamily {
   return at(caseFamilies, number);
 }
 
@@ -39,7 +39,7 @@ export function endingOf({ number }: CaseId): Ending {
 }
 
 export async function runCase(runner: CaseRunner, id: CaseId): Promise<Verdict> {
-  const [steps = []] = await fc.sample(casesOf(id), parametersOf(id));
+  const [steps = []] = await fc.sample(familyOf(id).cases, parametersOf(id));
   return runner.check(steps, endingOf(id));
 }
 
@@ -68,7 +68,7 @@ export async function shrink(
   const ending = limitMs > 0 ? await neededEnding(runner, found) : endingOf(found.id);
   let best: Counterexample = { ...found, ending };
   let isOriginal = true;
-  const holds = fc.property(casesOf(found.id), async (steps) => {
+  const holds = fc.property(familyOf(found.id).cases, async (steps) => {
     if (isOriginal) {
       isOriginal = false;
       return false;
@@ -114,7 +114,7 @@ export async function shrinkOnStock(
 export function renderCounterexample(found: Counterexample): string {
   const { id, find, statements, ending = endingOf(id) } = found;
   return [
-    `Case ${id.number} of seed ${id.seed}: ${find.kind}`,
+    `Case ${id.number} of seed ${id.seed} (${familyOf(id).name}): ${find.kind}`,
     '',
     ...statements.map((statement) => `    ${renderStatement(statement)}`),
     ...(ending === 'none' ? [] : [`    -- the case ends with a ${ending}`]),

@@ -1,6 +1,6 @@
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
-import { accountPassword, database, type Statement } from './statement.ts';
+import { accountPassword, builderSession, database, type Statement } from './statement.ts';
 
 export interface Login {
   readonly port: number;
@@ -14,6 +14,13 @@ export interface Answer {
   readonly outcome: string;
   readonly aspects: Readonly<Record<string, string>>;
 }
+
+/** Only root can grant this privilege. */
+export const createBuilder: readonly string[] = [
+  `CREATE USER builder IDENTIFIED BY '${accountPassword}'`,
+  'GRANT SESSION_VARIABLES_ADMIN ON *.* TO builder',
+  `GRANT ALL ON ${database}.* TO builder`,
+];
 
 /** A statement that takes longer than this hangs. */
 const answerTimeoutMs = 120_000;
@@ -55,6 +62,7 @@ export class Sessions implements AsyncDisposable {
   }
 
   async send(statement: Statement): Promise<Answer> {
+    if (statement.sql === '') return { outcome: 'left out', aspects: {} };
     try {
       if (statement.user === undefined)
         return await ask(await this.#session(statement.session ?? 0), statement);
@@ -67,13 +75,14 @@ export class Sessions implements AsyncDisposable {
   }
 
   #session(number: number): Promise<Connection> {
-    const session = this.#open.get(number) ?? this.#begin();
+    const session = this.#open.get(number) ?? this.#begin(number);
     this.#open.set(number, session);
     return session;
   }
 
-  async #begin(): Promise<Connection> {
-    const connection = await connect(this.#login);
+  async #begin(number: number): Promise<Connection> {
+    const builder = { ...this.#login, user: 'builder', password: accountPassword };
+    const connection = await connect(number === builderSession ? builder : this.#login);
     await connection.query(`USE ${database}; ${sessionSetup}`);
     return connection;
   }

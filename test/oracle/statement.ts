@@ -4,8 +4,16 @@ export const database = 'shop_1';
 /** The password of every account that a case creates. */
 export const accountPassword = 'secret';
 
+/** The time zones and the locales that cases use. */
+export const timeZones: readonly string[] = ['+09:00', '-05:00', '+05:30', '+00:00'];
+export const locales: readonly string[] = ['en_US', 'de_DE'];
+
+/** This session has an account that may turn on invisible primary keys. */
+export const builderSession = 3;
+
 /** One request of a client, exactly as it is sent to the plain server and to the cluster. */
 export interface Statement {
+  /** Empty in place of a statement that is left out. */
   readonly sql: string;
   /** The session that sends it. Default: 0. */
   readonly session?: number;
@@ -15,7 +23,9 @@ export interface Statement {
   readonly parameters?: readonly string[];
   /** The next statement is sent without waiting for the answer, so the outcome is not fixed. */
   readonly isRacing?: boolean;
-  /** The table whose rows it numbers, if the proxy can see that: see `documented.ts`. */
+  /** The statement that a CALL or an EXECUTE runs. */
+  readonly runs?: string;
+  /** The table whose rows it numbers. */
   readonly numbers?: string;
 }
 
@@ -36,5 +46,6 @@ export function renderStatement(statement: Statement): string {
     ...(parameters === undefined ? [] : [['prepared', ...parameters.map(quoteText)].join(' ')]),
     ...(isRacing === true ? ['at the same time as the next'] : []),
   ];
-  return notes.length === 0 ? `${sql};` : `${sql};  -- ${notes.join(', ')}`;
+  const text = sql.replace(/ {100,}/, (spaces) => ` /* ${spaces.length} spaces */ `);
+  return notes.length === 0 ? `${text};` : `${text};  -- ${notes.join(', ')}`;
 }

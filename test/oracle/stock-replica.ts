@@ -7,6 +7,7 @@ import { contentsFind, type Find, stopFind } from './finds.ts';
 import type { Step } from './generator/choices.ts';
 import { type Expectation, PlainSide, plainOptions } from './plain-side.ts';
 import { reset } from './reset.ts';
+import { createBuilder } from './sessions.ts';
 
 /** One of MySQL's own ways to replicate, as server options and statements. */
 export interface Topology {
@@ -17,7 +18,7 @@ export interface Topology {
   readonly detach: readonly string[];
 }
 
-export const asynchronousReplication: Topology = {
+const asynchronousReplication: Topology = {
   sourceOptions: [],
   replicaOptions: [],
   prepareSource: [],
@@ -30,7 +31,7 @@ export const asynchronousReplication: Topology = {
 };
 
 /** A case as the source has run it. */
-export interface StockRun extends Expectation {
+interface StockRun extends Expectation {
   /** Null if the replica has followed, and holds the same. */
   readonly stockFind: Find | null;
 }
@@ -54,17 +55,16 @@ export class StockReplica implements CaseRunner {
     this.#parts = parts;
   }
 
-  static async start(
-    topology: Topology = asynchronousReplication,
-    grants: readonly string[] = ['GRANT ALL ON *.* TO administrator WITH GRANT OPTION'],
-  ): Promise<StockReplica> {
+  static async start(topology: Topology = asynchronousReplication): Promise<StockReplica> {
+    const grants = ['GRANT ALL ON *.* TO administrator WITH GRANT OPTION'];
     await using stack = new AsyncDisposableStack();
     const source = stack.use(await PlainSide.start(grants, topology.sourceOptions));
     for (const sql of topology.prepareSource) await source.root.query(sql);
     const options = [...plainOptions, ...topology.replicaOptions];
     const replica = await stack.use(await StockMySql.start({ options })).connect();
     await replica.query('SET GLOBAL server_id = 2');
-    for (const sql of ['CREATE USER administrator', ...grants]) await replica.query(sql);
+    for (const sql of ['CREATE USER administrator', ...grants, ...createBuilder])
+      await replica.query(sql);
     const servers = new AsyncDisposableStack();
     const pair = new StockReplica({ topology, source, replica, servers });
     await pair.#attach();
@@ -72,9 +72,9 @@ export class StockReplica implements CaseRunner {
     return pair;
   }
 
-  async run(steps: readonly Step[], reopensAt?: (at: number) => boolean): Promise<StockRun> {
+  async #run(steps: readonly Step[]): Promise<StockRun> {
     if (!this.#isFollowing) await this.#reattach();
-    const expected = await this.#parts.source.run(steps, reopensAt);
+    const expected = await this.#parts.source.run(steps);
     const { contents } = expected;
     const stockFind = contents && ((await this.#catchUp()) ?? (await this.#compare(contents)));
     this.#isFollowing = contents !== null && stockFind === null;
@@ -82,10 +82,10 @@ export class StockReplica implements CaseRunner {
   }
 
   async check(steps: readonly Step[]): Promise<Verdict> {
-    const { statements, answers, contents, stockFind } = await this.run(steps);
+    const { statements, answers, contents, stockFind } = await this.#run(steps);
     if (contents === null) return crashVerdict({ statements, answers });
     const finds = stockFind === null ? [] : [stockFind];
-    return { statements, answers, isFullyCompared: true, finds, documented: [], stockFind };
+    return { statements, answers, isFullyCompared: true, finds, documented: [], refusals: [] };
   }
 
   checkOnce(steps: readonly Step[]): Promise<Verdict> {

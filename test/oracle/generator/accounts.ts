@@ -31,11 +31,12 @@ function accountStatements(name: string): fc.Arbitrary<Step> {
     },
     (table, chosen) => {
       const own = quoteName(table.name);
+      const column = quoteName(at(table.columns, chosen.column).name);
       const levels = [
         `${chosen.privileges} ON ${database}.*`,
         `${chosen.privileges} ON ${own}`,
         `${chosen.privileges} ON \`${database.replace('_', '\\_')}\`.*`,
-        `SELECT (${quoteName(at(table.columns, chosen.column).name)}) ON ${own}`,
+        `SELECT (${column}) ON ${own}`,
         `${chosen.privileges} ON \`büro\`.*`,
         `${chosen.privileges} ON \`shop%\`.*`,
       ];
@@ -56,6 +57,10 @@ function accountStatements(name: string): fc.Arbitrary<Step> {
         [`ALTER USER ${account} IDENTIFIED BY 'neu ü' RETAIN CURRENT PASSWORD`, grant],
         [`ALTER USER ${account} IDENTIFIED BY ''`],
         [grant, `DROP USER ${account}`],
+        [
+          `GRANT SELECT, SELECT (${column}) ON ${own} TO ${account}`,
+          `REVOKE SELECT (${column}) ON ${own} FROM ${account}`,
+        ],
       ];
       const create = `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY '${accountPassword}'`;
       return [words(create, chosen.attribute), ...at(forms, chosen.form)];
@@ -64,11 +69,19 @@ function accountStatements(name: string): fc.Arbitrary<Step> {
   return sent(writer);
 }
 
-/** Account statements, and then the account tries what it may read. */
+const ownStatement: fc.Arbitrary<string> = sometimes(
+  5,
+  "ALTER USER USER() IDENTIFIED BY ''",
+  `ALTER USER CURRENT_USER IDENTIFIED BY '' REPLACE '${accountPassword}'`,
+);
+
+/** Account statements. Then the account tries what it may read, or changes its password. */
 export const accountStep: fc.Arbitrary<Step> = user.chain((name) =>
-  fc.tuple(accountStatements(name), position).map(([step, index]) => (catalog) => {
-    if (catalog.length === 0) return [];
-    const sql = `SELECT * FROM ${database}.${quoteName(at(catalog, index).name)}`;
-    return [...step(catalog), { sql, user: name }];
-  }),
+  fc
+    .tuple(accountStatements(name), position, ownStatement)
+    .map(([step, index, own]) => (catalog) => {
+      if (catalog.length === 0) return [];
+      const sql = `SELECT * FROM ${database}.${quoteName(at(catalog, index).name)}`;
+      return [...step(catalog), { sql: own || sql, user: name }];
+    }),
 );

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { accountStep } from './accounts.ts';
-import { type Step, type Writer, weighted } from './choices.ts';
+import { noStep, type Step, type Writer, weighted } from './choices.ts';
 import {
   rowSetting,
   timeZone,
@@ -8,6 +8,9 @@ import {
   writingTransaction,
   writingTrigger,
 } from './compound-writes.ts';
+import { copyCases } from './copy-cases.ts';
+import { keylessCases, numberingCases } from './keyless-cases.ts';
+import { programCases } from './program-cases.ts';
 import { programStatements } from './programs.ts';
 import { createIndependentTable, createRelatedTable } from './related-tables.ts';
 import { change, insert, insertWithParameters, overlappingWriters, rowStatements } from './rows.ts';
@@ -17,8 +20,7 @@ import { StepList } from './step-list.ts';
 import { alterTable, createTable, tableStatements } from './tables.ts';
 import { sent, sentAsText } from './ways.ts';
 import { fill, singleWrite } from './writes.ts';
-
-const nothing: fc.Arbitrary<Step> = fc.constant(() => []);
+import { zoneCases } from './zone-cases.ts';
 
 const writeStep: fc.Arbitrary<Step> = weighted(
   [18, sent(singleWrite)],
@@ -36,7 +38,7 @@ const anyStep: fc.Arbitrary<Step> = weighted(
   [2, sent(programStatements)],
   [2, accountStep],
   [2, insertWithParameters],
-  [2, overlappingWriters],
+  [2, overlappingWriters()],
 );
 
 /** Three sessions at once. Nothing after a race can be compared with the plain server. */
@@ -51,13 +53,13 @@ const middleSteps = 12;
 
 /** A case starts with a filled table, often under unusual settings, and may end with a race. */
 const schemaCases: fc.Arbitrary<readonly Step[]> = new StepList([
-  weighted([1, nothing], [1, sent(settingStatements)]),
+  weighted([1, noStep], [1, sent(settingStatements)]),
   sent(createTable),
   sent(insert),
   sent(createTable),
   sent(insert),
   ...Array.from({ length: middleSteps }, () => anyStep),
-  weighted([6, nothing], [1, race]),
+  weighted([6, noStep], [1, race]),
 ]);
 
 const writeSteps = 30;
@@ -65,7 +67,7 @@ const writeSteps = 30;
 /** A case creates three small tables, and then writes to them in many ways. */
 function writeCases(create: fc.Arbitrary<Writer>): fc.Arbitrary<readonly Step[]> {
   return new StepList([
-    weighted([1, nothing], [3, sent(timeZone)]),
+    weighted([1, noStep], [3, sent(timeZone)]),
     ...[0, 1, 2].flatMap((position) => [sent(create), sent(fill(fc.constant(position)))]),
     ...Array.from({ length: writeSteps }, () => weighted([60, writeStep], [1, sent(alterTable)])),
   ]);
@@ -84,11 +86,22 @@ function sharedCases(create: fc.Arbitrary<Writer>): fc.Arbitrary<readonly Step[]
   ]);
 }
 
-export const caseFamilies: readonly fc.Arbitrary<readonly Step[]>[] = [
-  schemaCases,
-  writeCases(createRelatedTable),
-  writeCases(createIndependentTable),
-  schemaCases,
-  sharedCases(createRelatedTable),
-  sharedCases(createSharedTable),
+export interface CaseFamily {
+  readonly name: string;
+  readonly cases: fc.Arbitrary<readonly Step[]>;
+}
+
+/** The families take turns in this order. */
+export const caseFamilies: readonly CaseFamily[] = [
+  { name: 'schemas', cases: schemaCases },
+  { name: 'related', cases: writeCases(createRelatedTable) },
+  { name: 'computed', cases: writeCases(createIndependentTable) },
+  { name: 'keyless', cases: keylessCases },
+  { name: 'numbering', cases: numberingCases },
+  { name: 'zones', cases: zoneCases },
+  { name: 'schemas', cases: schemaCases },
+  { name: 'shared', cases: sharedCases(createRelatedTable) },
+  { name: 'shared', cases: sharedCases(createSharedTable) },
+  { name: 'copies', cases: copyCases },
+  { name: 'programs', cases: programCases },
 ];

@@ -14,6 +14,12 @@ export type Weighted<Value> = readonly [weight: number, arbitrary: fc.Arbitrary<
 
 type Arbitraries<Choices> = { [Name in keyof Choices]: fc.Arbitrary<Choices[Name]> };
 
+export const noStep: fc.Arbitrary<Step> = fc.constant(() => []);
+
+export function repeated(count: number, step: fc.Arbitrary<Step>): readonly fc.Arbitrary<Step>[] {
+  return Array.from({ length: count }, () => step);
+}
+
 /** A position in a list of any length. It shrinks to the first in a single attempt. */
 export const position: fc.Arbitrary<number> = fc.constantFrom(
   ...Array.from({ length: 120 }, (_, index) => index),

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { quoteName } from '../statement.ts';
+import { quoteName, timeZones } from '../statement.ts';
 import {
   at,
   onTable,
@@ -15,9 +15,7 @@ import { assignment, singleWrite } from './writes.ts';
 // Several writes in one transaction or one statement, with settings that change between them.
 
 export const timeZone: fc.Arbitrary<Writer> = standalone(
-  fc
-    .constantFrom("'+09:00'", "'-05:00'", "'+05:30'", "'+00:00'")
-    .map((zone) => `SET time_zone = ${zone}`),
+  fc.constantFrom(...timeZones).map((zone) => `SET time_zone = '${zone}'`),
 );
 
 /** Settings that affect how rows are checked or computed. */

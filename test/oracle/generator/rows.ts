@@ -184,15 +184,16 @@ export const insertWithParameters: fc.Arbitrary<Step> = fc
   });
 
 /** Two transactions overlap, and the later one commits first: replicas see another order. */
-export const overlappingWriters: fc.Arbitrary<Step> = fc
-  .tuple(position, row, row, fc.constantFrom('COMMIT', 'ROLLBACK'))
-  .map(([index, first, second, end]) => (catalog): readonly Statement[] => {
-    if (catalog.length === 0) return [];
-    const table = at(catalog, index);
-    return [
-      { session: 1, sql: 'BEGIN' },
-      { session: 1, sql: `INSERT ${into(table, [first])}` },
-      { session: 0, sql: `INSERT ${into(table, [second])}` },
-      { session: 1, sql: end },
-    ];
-  });
+export const overlappingWriters = (values = row): fc.Arbitrary<Step> =>
+  fc
+    .tuple(position, values, values, fc.constantFrom('COMMIT', 'COMMIT', 'ROLLBACK'))
+    .map(([index, first, second, end]) => (catalog): readonly Statement[] => {
+      if (catalog.length === 0) return [];
+      const table = at(catalog, index);
+      return [
+        { session: 1, sql: 'BEGIN' },
+        { session: 1, sql: `INSERT ${into(table, [first])}` },
+        { session: 0, sql: `INSERT ${into(table, [second])}` },
+        { session: 1, sql: end },
+      ];
+    });

@@ -30,6 +30,8 @@ const formula: fc.Arbitrary<string> = fc.constantFrom(
   'VARCHAR(40) AS (sent + INTERVAL 1 DAY)',
   "VARCHAR(40) AS (DATE_FORMAT(sent, '%W'))",
   "VARCHAR(40) AS (DATE_FORMAT(seen, '%M %H'))",
+  'VARCHAR(40) AS (DAYNAME(noted))',
+  'VARCHAR(40) AS (MONTHNAME(seen))',
   'DATE AS (DATE(seen))',
   'TIMESTAMP AS (noted)',
   'DATETIME AS (noted)',

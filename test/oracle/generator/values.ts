@@ -66,7 +66,7 @@ const families: readonly Family[] = [
   },
   {
     types: /^(?:decimal|float|double)/,
-    fitting: ['1.5', '2', '0.1', '-3.25', '0', '1234.875'],
+    fitting: ['1.5', '2', '0.1', '-3.25', '0', '1234.875', '1.2345678'],
     daring: ['1 / 3', '1e30', '-0e0', '1234567.875', 'PI()'],
     derived: [
       ['DECIMAL(30, 12)', '$ / 7'],
@@ -83,6 +83,7 @@ const families: readonly Family[] = [
       ['TIMESTAMP', '$ + INTERVAL 1 HOUR'],
       ['VARCHAR(40)', "DATE_FORMAT($, '%M %H')"],
       ['DATETIME', '$ + INTERVAL 1 DAY'],
+      ['VARCHAR(40)', 'DAYNAME($)'],
     ],
   },
   {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { quoteText, type Statement } from '../statement.ts';
+import { database, quoteText, type Statement } from '../statement.ts';
 import { type Step, type Writer, weighted } from './choices.ts';
 
 /** A way to get a statement to the server. */
@@ -8,16 +8,20 @@ type Way = (sql: string) => readonly Statement[];
 /** The proxy sees the statement itself. */
 const direct =
   (wrap: (sql: string) => Statement): Way =>
-  (sql) => {
-    const numbered = /^ALTER TABLE (\S+) .*(?:AUTO_INCREMENT(?! =)|SERIAL)/.exec(sql)?.[1];
-    return [{ ...wrap(sql), ...(numbered !== undefined && { numbers: numbered }) }];
-  };
+  (sql) => [{ ...wrap(sql), ...numbering(sql) }];
 
 /** The server puts the statement together, or finds it in a stored program. */
 const indirect =
   (wrap: (sql: string) => readonly string[]): Way =>
   (sql) =>
-    wrap(sql).map((one) => ({ sql: one }));
+    wrap(sql).map((one) =>
+      /^(?:CALL|EXECUTE)/.test(one) ? { sql: one, runs: sql, ...numbering(sql) } : { sql: one },
+    );
+
+function numbering(sql: string): Pick<Statement, 'numbers'> {
+  const numbers = /^ALTER TABLE (\S+) .*(?:AUTO_INCREMENT(?! =)|SERIAL)/.exec(sql)?.[1];
+  return numbers === undefined ? {} : { numbers };
+}
 
 const asString = (sql: string): string => quoteText(sql.replaceAll('\\', '\\\\'));
 
@@ -27,6 +31,7 @@ const prepared: Way = direct((sql) => ({ sql, parameters: [] }));
 
 const amongOthers: readonly Way[] = [
   direct((sql) => ({ sql: `DO 0; ${sql}` })),
+  direct((sql) => ({ sql: `USE ${database}; ${sql}` })),
   direct((sql) => ({ sql: `${sql}; SELECT ROW_COUNT(), LAST_INSERT_ID()` })),
 ];
 
@@ -35,6 +40,8 @@ const afterComments: readonly Way[] = [
   direct((sql) => ({ sql: `-- shutdown;\n${sql} # it's` })),
   direct((sql) => ({ sql: sql.includes('*/') ? sql : `/*!80000 ${sql} */` })),
   direct((sql) => ({ sql: `/*!99999 SELECT */ ${sql}` })),
+  // The proxy holds back only the first 16 KiB of a command.
+  direct((sql) => ({ sql: sql.replace(' ', ' '.repeat(17_000)) })),
 ];
 
 const onTheServer: readonly Way[] = [
@@ -46,14 +53,28 @@ const onTheServer: readonly Way[] = [
     'EXECUTE s',
     'DEALLOCATE PREPARE s',
   ]),
+  indirect((sql) => [
+    `CREATE PROCEDURE p() BEGIN SET @sql = ${asString(sql)}; PREPARE s FROM @sql; EXECUTE s; END`,
+    'CALL p()',
+    'DROP PROCEDURE p',
+  ]),
 ];
 
-const way: fc.Arbitrary<Way> = weighted(
+const usualWay: fc.Arbitrary<Way> = weighted(
   [10, fc.constant(text)],
   [3, fc.constant(prepared)],
   [2, fc.constantFrom(...amongOthers)],
   [2, fc.constantFrom(...afterComments)],
   [2, fc.constantFrom(...onTheServer)],
+);
+
+/** For statements whose faults depend on how much of them the proxy can see. */
+export const anyWay: fc.Arbitrary<Way> = weighted(
+  [2, fc.constant(text)],
+  [2, fc.constant(prepared)],
+  [3, fc.constantFrom(...amongOthers)],
+  [1, fc.constantFrom(...afterComments)],
+  [8, fc.constantFrom(...onTheServer)],
 );
 
 /** MySQL cannot prepare some of these, and a transaction or lock left open would block others. */
@@ -65,7 +86,10 @@ export function sentAsText(writer: fc.Arbitrary<Writer>): fc.Arbitrary<Step> {
 }
 
 /** Sends the statements of a writer in one of all ways. */
-export function sent(writer: fc.Arbitrary<Writer>): fc.Arbitrary<Step> {
+export function sent(
+  writer: fc.Arbitrary<Writer>,
+  way: fc.Arbitrary<Way> = usualWay,
+): fc.Arbitrary<Step> {
   return fc.tuple(writer, way).map(
     ([write, send]) =>
       (catalog) =>
