@@ -52,7 +52,9 @@ export class SessionCommands {
 
   /** Why the session cannot move to another server; null if nothing here prevents it. */
   get obstacle(): string | null {
-    return this.prepared.obstacle;
+    return this.#unreported.hasStoredId
+      ? 'it has stored its CONNECTION_ID()'
+      : this.prepared.obstacle;
   }
 
   get record(): CommandRecord {

@@ -7,6 +7,9 @@ const maySetSavepoint = /savepoint|call\b|execute\b/i;
 /** MySQL allows PREPARE in no function or trigger, and HANDLER in no stored program. */
 const mayNameObject = /prepare|call|execute|handler/i;
 const setsTransaction = /set(?:\s|\/\*[^*]*\*\/)+transaction\b/i;
+const asksForId = /\bconnection_id`?\s*\(/i;
+const mayStore = /\b(?:insert|update|replace|set|call)\b/i;
+const underscore = 0x5f;
 
 export interface AnsweredStatement {
   readonly kind: StatementKind;
@@ -35,6 +38,8 @@ export class UnreportedState {
   mayHaveSetTransaction = false;
   /** It has sent something that can leave a statement from PREPARE, or an open HANDLER. */
   mayHaveNamedObjects = false;
+  /** Rows or variables may name it by its id, which another session can have on the next server. */
+  hasStoredId = false;
   /** Those of `watched-variables.ts` that the server has reported as set. */
   readonly reportedVariables: Set<string> = new Set();
 
@@ -43,23 +48,29 @@ export class UnreportedState {
   }
 
   answered({ isWhole, kind, text }: AnsweredStatement, answer: StatementAnswer): void {
-    const { hasFailed, isAutocommit, isSeries } = answer;
+    const { hasFailed, isSeries } = answer;
     const isOpaque = isSeries || kind === 'other' || kind === 'savepoint';
     const sql = isOpaque || kind === 'set' || kind === 'rollback' ? fromLatin1(text) : '';
     const isEnd = kind === 'commit' || (kind === 'rollback' && !/\bto\b/i.test(sql));
     // A session in a transaction does not move, and the end of the transaction clears both.
     if (!hasFailed && (isEnd || answer.inTransaction)) this.#endTransaction();
-    // An error has no status, so it can hide that autocommit was turned off.
-    if (isAutocommit && !hasFailed) this.mayHaveSavepoint = false;
-    else if (isOpaque) this.mayHaveSavepoint ||= !isWhole || maySetSavepoint.test(sql);
+    this.#recordSavepoint(isOpaque && (!isWhole || maySetSavepoint.test(sql)), answer);
     this.mayHaveNamedObjects ||= kind === 'prepare' || (isOpaque && !isWhole);
+    this.hasStoredId ||= (sql !== '' || kind === 'write') && storesId(text);
     if (sql !== '') this.#recordText(sql);
   }
 
   clear(): void {
     this.#endTransaction();
     this.mayHaveNamedObjects = false;
+    this.hasStoredId = false;
     this.reportedVariables.clear();
+  }
+
+  #recordSavepoint(maySet: boolean, { hasFailed, isAutocommit }: StatementAnswer): void {
+    // An error has no status, so it can hide that autocommit was turned off.
+    if (isAutocommit && !hasFailed) this.mayHaveSavepoint = false;
+    else this.mayHaveSavepoint ||= maySet;
   }
 
   #recordText(sql: string): void {
@@ -71,4 +82,21 @@ export class UnreportedState {
     this.mayHaveSavepoint = false;
     this.mayHaveSetTransaction = false;
   }
+}
+
+/** Every write passes here, so only a text with the function's name is decoded. */
+function storesId(text: Uint8Array): boolean {
+  for (let at = text.indexOf(underscore); at >= 0; at = text.indexOf(underscore, at + 1)) {
+    if (!hasLetters(text, at - 'connection'.length, 'connection')) continue;
+    const sql = fromLatin1(text);
+    return asksForId.test(sql) && mayStore.test(sql);
+  }
+  return false;
+}
+
+/** `letters` are in lower case, and match in any case. */
+function hasLetters(text: Uint8Array, at: number, letters: string): boolean {
+  for (let step = 0; step < letters.length; step += 1)
+    if (((text[at + step] ?? 0) | 0x20) !== letters.charCodeAt(step)) return false;
+  return true;
 }

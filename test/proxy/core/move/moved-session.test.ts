@@ -185,3 +185,16 @@ test.each([
   }
   expect(session.machine.moveObstacle).toContain(reason);
 });
+
+test.each([
+  ['UPDATE jobs SET owner = CONNECTION_ID() WHERE owner IS NULL LIMIT 1', true],
+  ['SET @me = connection_id ()', true],
+  ['CALL claim(Connection_Id())', true],
+  ['SELECT CONNECTION_ID()', false],
+  ['DO GET_LOCK(CONNECTION_ID(), 0)', false],
+  ['UPDATE links SET connection_id = 7', false],
+])('after "%s", the id that a move changes keeps the session from moving: %s', (sql, isKept) => {
+  const session = SessionUnderTest.loggedIn(modern | Capability.sessionTrack);
+  exchange(session, query(sql));
+  expect(session.machine.moveObstacle).toBe(isKept ? 'it has stored its CONNECTION_ID()' : null);
+});
