@@ -90,9 +90,9 @@ const definitionQueries: Readonly<Record<string, string>> = {
     'routines',
     'routine_schema',
   ),
-  // On a replica, MySQL gives an enabled event a status of its own.
+  // Without the status, which MySQL itself changes on a replica.
   events: described(
-    `event_name, event_definition, status = 'DISABLED', on_completion, event_comment, ${context}`,
+    `event_name, event_definition, on_completion, event_comment, ${context}`,
     'events',
     'event_schema',
   ),
