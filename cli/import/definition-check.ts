@@ -1,7 +1,7 @@
 import { latin1 } from '../../base/bytes.ts';
 import type { ObjectFacts } from '../../mysql-bridge/formats/schema/catalog.ts';
+import { collectedText } from '../../mysql-bridge/formats/schema/read-statement.ts';
 import { labelOf, removalText } from '../../mysql-bridge/formats/schema/refused-form.ts';
-import { collectedTokens } from '../../mysql-bridge/formats/schema/token-lists.ts';
 import { groupedNumbersText } from '../../mysql-bridge/formats/sql/grouped-numbers.ts';
 import { SchemaReview } from '../../mysql-bridge/server/schema/schema-review.ts';
 import { DefinitionCollector } from '../../proxy/core/guard/definition-collector.ts';
@@ -28,8 +28,9 @@ export class DefinitionCheck {
   async take({ dialect, schema, sql }: ImportStep): Promise<boolean> {
     const bytes = typeof sql === 'string' ? latin1(sql) : sql;
     for (const statement of DefinitionCollector.of(bytes, dialect)) {
-      this.#review ??= await SchemaReview.open((text) => this.#session.run(text));
-      const form = await this.#review.take(collectedTokens(statement, dialect.encoding), schema);
+      this.#review ??= await SchemaReview.open((query) => this.#session.run(query));
+      const text = collectedText(statement, dialect.encoding);
+      const form = await this.#review.take({ text, schema });
       const grouped = this.#review.latest.find(numbersGroups);
       if (form !== null) this.#findings.refuse(labelOf(form.object), removalText(form));
       if (grouped !== undefined) this.#findings.refuse(labelOf(grouped), groupedNumbersText);

@@ -11,7 +11,6 @@ import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare
 import { swapSuffix } from '../../mysql-bridge/consumers/way-back.ts';
 import { copySettingsSql } from '../../mysql-bridge/formats/rows/exact-values.ts';
 import { refusalText } from '../../mysql-bridge/formats/schema/refused-form.ts';
-import { schemaTokens } from '../../mysql-bridge/formats/schema/token-lists.ts';
 import { isTableSql, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
 import { textOf } from '../../mysql-bridge/server/control/server-facts.ts';
@@ -169,7 +168,7 @@ async function checkForms(
 ): Promise<void> {
   const review = await SchemaReview.open(cluster);
   for (const sql of changes) {
-    const form = await review.take(schemaTokens(utf8(sql)), schema);
+    const form = await review.take({ text: utf8(sql), schema });
     if (form !== null) throw new Error(refusalText(form));
   }
   await cluster(`SET lock_wait_timeout = ${lockSeconds}`);

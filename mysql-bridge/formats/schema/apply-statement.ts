@@ -1,37 +1,37 @@
 import { ddlHeadOf, isWord, nameLength } from '../sql/ddl-objects.ts';
 import type { TableName } from '../sql/table-sql.ts';
 import { alterTable, withElements, withoutIndex, withPartitioning } from './alter-table.ts';
-import { isSameTable, type ProgramKind, type SchemaCatalog, type TableFacts } from './catalog.ts';
+import {
+  isSameTable,
+  type ProgramKind,
+  programKinds,
+  type SchemaCatalog,
+  type TableFacts,
+} from './catalog.ts';
 import { ChangedCatalog } from './changed-catalog.ts';
 import { plainIndex, primaryName, readElement, readIndex } from './read-elements.ts';
-import { readProgram } from './read-program.ts';
+import type { SchemaStatement } from './read-statement.ts';
 import { behind, hasWord, inParentheses, nameAt, split, type Tokens, upTo } from './token-lists.ts';
 
 /** A statement, and the changes that it has made so far. */
-interface Work {
-  readonly tokens: Tokens;
+interface Work extends SchemaStatement {
   /** The tokens from the first name on. */
   readonly rest: Tokens;
-  readonly schema: string;
   readonly catalog: ChangedCatalog;
 }
 
-const programKinds: readonly ProgramKind[] = ['function', 'procedure', 'trigger', 'view'];
 const invisibleKey = 'my_row_id';
 
-/** The catalog after a statement that runs in this default schema, if it succeeds. */
-export function applyStatement(
-  base: SchemaCatalog,
-  tokens: Tokens,
-  schema: string,
-): ChangedCatalog {
+/** The catalog after a statement, if it succeeds. */
+export function applyStatement(base: SchemaCatalog, statement: SchemaStatement): ChangedCatalog {
+  const { tokens } = statement;
   const catalog = new ChangedCatalog(base);
   const head = ddlHeadOf(tokens);
   if (head === null || isWord(tokens[1], 'temporary')) return catalog;
-  const work = { tokens, rest: tokens.slice(head.nameAt), schema, catalog };
-  const program = programKinds.find((kind) => kind === head.kind);
-  if (program === undefined) steps.get(`${tokens[0]?.word} ${head.kind}`)?.(work);
-  else changeProgram(program, work);
+  const work = { ...statement, rest: tokens.slice(head.nameAt), catalog };
+  const kind = programKinds.find((one) => one === head.kind);
+  if (kind === undefined) steps.get(`${tokens[0]?.word} ${head.kind}`)?.(work);
+  else changeProgram(kind, work);
   return catalog;
 }
 
@@ -46,14 +46,12 @@ const steps: ReadonlyMap<string, (work: Work) => void> = new Map([
 ]);
 
 function changeProgram(kind: ProgramKind, work: Work): void {
-  const { catalog, rest, schema, tokens } = work;
+  const { catalog, program, rest, schema, tokens } = work;
   if (isWord(tokens[0], 'drop'))
     for (const item of split(rest, ',')) catalog.drop({ kind, ...nameAt(item, 0, schema) });
-  // ALTER PROCEDURE and ALTER FUNCTION leave the body as it is.
-  else if (isWord(tokens[0], 'create') || kind === 'view') {
-    const isKept = isConditional(work) && catalog.program(kind, nameAt(rest, 0, schema)) !== null;
-    if (!isKept) catalog.define(readProgram(kind, tokens, schema));
-  }
+  const isKept =
+    program === null || (isConditional(work) && catalog.program(kind, program) !== null);
+  if (!isKept) catalog.define(program);
 }
 
 function isConditional({ rest, tokens }: Work): boolean {

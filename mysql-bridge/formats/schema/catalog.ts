@@ -65,7 +65,8 @@ export interface ObjectUse extends TableName {
   readonly columns?: readonly string[];
 }
 
-export type ProgramKind = 'function' | 'procedure' | 'trigger' | 'view';
+export const programKinds = ['function', 'procedure', 'trigger', 'view'] as const;
+export type ProgramKind = (typeof programKinds)[number];
 
 export interface ProgramFacts extends TableName {
   readonly kind: ProgramKind;

@@ -17,6 +17,7 @@ import {
 // Finds what a stored program or a view may do. It follows no condition, and takes an alias or a
 // column for a table in doubt: a name counts only if the catalog has such an object.
 
+const sliceParts = 200;
 const rowEvents: readonly RowEvent[] = ['insert', 'update', 'delete'];
 const modifiers = ['low_priority', 'high_priority', 'delayed', 'quick', 'ignore', 'into'];
 /** No expression of an index raises these errors and states. */
@@ -39,7 +40,11 @@ const otherConditions: ReadonlySet<string> = new Set([
 const controlWords = 'begin case end if iterate leave loop repeat return while'.split(' ');
 
 /** `tokens` are those of a CREATE or an ALTER VIEW, and `schema` is the one in which it runs. */
-export function readProgram(kind: ProgramKind, tokens: Tokens, schema: string): ProgramFacts {
+export function* readProgram(
+  kind: ProgramKind,
+  tokens: Tokens,
+  schema: string,
+): Generator<void, ProgramFacts> {
   const at = ddlHeadOf(tokens)?.nameAt ?? 0;
   const name = nameAt(tokens, at, schema);
   const rest = tokens.slice(at + nameLength(tokens, at));
@@ -50,20 +55,17 @@ export function readProgram(kind: ProgramKind, tokens: Tokens, schema: string): 
       : null;
   const parts = split(firing === null ? rest : behind(rest, 'row'), ';');
   const uses = new Map<string, ObjectUse>();
-  for (const part of parts)
+  const found = { rollsBackToSavepoint: false, definesTemporaryTable: false, hidesErrors: false };
+  for (const [index, part] of parts.entries()) {
+    if (index % sliceParts === sliceParts - 1) yield;
     for (const use of usesIn(part, kind === 'view' ? schema : name.schema))
       uses.set(`${use.verb}\0${use.schema}\0${use.name}\0${use.columns}`, use);
-  const has = (words: RegExp): boolean =>
-    parts.some((part) => words.test(part.map(({ word }) => word).join(' ')));
-  return {
-    kind,
-    ...name,
-    firing,
-    uses: [...uses.values()],
-    rollsBackToSavepoint: has(/\brollback (?:work )?to /),
-    definesTemporaryTable: has(/\b(?:create|drop) temporary /),
-    hidesErrors: parts.some((_, index) => hidesErrors(parts, index)),
-  };
+    const words = part.map(({ word }) => word).join(' ');
+    found.rollsBackToSavepoint ||= /\brollback (?:work )?to /.test(words);
+    found.definesTemporaryTable ||= /\b(?:create|drop) temporary /.test(words);
+    found.hidesErrors ||= hidesErrors(parts, index);
+  }
+  return { kind, ...name, firing, uses: [...uses.values()], ...found };
 }
 
 /** `part` ends with one simple statement, and may begin with the words of compound ones. */

@@ -1,33 +1,10 @@
-import { latin1, utf8 } from '../../../base/bytes.ts';
-import { readUtf8, type TextReader, textReaderNamed } from '../charsets/character-sets.ts';
 import { isWord, objectAt } from '../sql/ddl-objects.ts';
-import { type SqlDialect, usualDialect } from '../sql/sql-lexer.ts';
-import { type DdlToken, ddlTokensOf, nestedTokens } from '../sql/statement-tokens.ts';
+import type { DdlToken } from '../sql/statement-tokens.ts';
 import type { TableName } from '../sql/table-sql.ts';
 
 // Helpers for a run of tokens. Its first token sets the level of parentheses that counts.
 
 export type Tokens = readonly DdlToken[];
-
-/** The tokens of a statement, in which a string in double quotes has the kind `text`. */
-export function schemaTokens(
-  text: Uint8Array,
-  dialect: SqlDialect = usualDialect,
-  read: TextReader = readUtf8,
-): Tokens {
-  const bytes = Buffer.from(text);
-  const tokens = nestedTokens(bytes, dialect).map((token) =>
-    token.kind === 'either' && !dialect.hasAnsiQuotes ? { ...token, kind: 'text' as const } : token,
-  );
-  return ddlTokensOf(tokens, ({ start, end }) => read(bytes, start, end));
-}
-
-/** The tokens of one of `DefinitionQuestion.statements`. */
-export function collectedTokens(statement: string, characterSet: string): Tokens {
-  const bytes = Buffer.from(latin1(statement));
-  const read = /[\x80-\xff]/.test(statement) ? textReaderNamed(characterSet) : null;
-  return schemaTokens(read === null ? bytes : utf8(read(bytes, 0, bytes.length)));
-}
 
 /** The index of the first of these words outside of parentheses; -1 if there is none. */
 export function findWord(tokens: Tokens, ...words: readonly string[]): number {

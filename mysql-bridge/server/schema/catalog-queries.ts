@@ -1,4 +1,3 @@
-import { utf8 } from '../../../base/bytes.ts';
 import type {
   CatalogSettings,
   CheckFacts,
@@ -8,7 +7,7 @@ import type {
   TableFacts,
 } from '../../formats/schema/catalog.ts';
 import { readExpression } from '../../formats/schema/read-elements.ts';
-import { schemaTokens } from '../../formats/schema/token-lists.ts';
+import { readAtOnce } from '../../formats/schema/read-statement.ts';
 import { textSql } from '../../formats/sql/table-sql.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { versionNumber } from '../mysql-version.ts';
@@ -183,7 +182,7 @@ export async function readChecks(
 
 /** The dictionary has expressions with one more level of escapes. */
 function expressionOf(row: SqlRow | undefined): ExpressionFacts {
-  return readExpression(schemaTokens(utf8(textOf(row, 'expression').replaceAll(/\\(.)/gs, '$1'))));
+  return readExpression(readAtOnce(textOf(row, 'expression').replaceAll(/\\(.)/gs, '$1')).tokens);
 }
 
 function named(row: SqlRow): readonly [string, SqlRow] {

@@ -1,8 +1,8 @@
+import { setImmediate } from 'node:timers/promises';
 import { utf8 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import type { ProgramFacts, ProgramKind } from '../../formats/schema/catalog.ts';
-import { readProgram } from '../../formats/schema/read-program.ts';
-import { schemaTokens } from '../../formats/schema/token-lists.ts';
+import { readStatement } from '../../formats/schema/read-statement.ts';
 import { type SqlDialect, usualDialect } from '../../formats/sql/sql-lexer.ts';
 import { tableSql, textSql } from '../../formats/sql/table-sql.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
@@ -13,6 +13,7 @@ import {
   type NameBatch,
   textOf,
 } from './catalog-queries.ts';
+import { paced } from './paced.ts';
 
 /** For the lookup `triggers`, the batch names their tables. */
 export async function readPrograms(
@@ -32,8 +33,11 @@ export async function readPrograms(
     const body = textOf(row, 'body');
     const dialect = dialectOf(row);
     const shown = kind !== 'view' && mayBeGarbled(body) ? await shownText(query, kind, name) : null;
-    const tokens = schemaTokens(utf8(shown ?? `CREATE ${kind} ${name} ${firing} ${body}`), dialect);
-    programs.push({ ...readProgram(kind, tokens, schema), schema, name: textOf(row, 'name') });
+    const text = utf8(shown ?? `CREATE ${kind} ${name} ${firing} ${body}`);
+    const { program } = await paced(readStatement({ text, schema, dialect }));
+    if (program !== null) programs.push({ ...program, schema, name: textOf(row, 'name') });
+    // A batch can have megabytes of programs.
+    await setImmediate();
   }
   return programs;
 }

@@ -1,7 +1,7 @@
+import { fromUtf8 } from '../../../base/bytes.ts';
 import type { DefinitionQuestion } from '../../formats/protocol/definition-question.ts';
+import { collectedText, readAtOnce } from '../../formats/schema/read-statement.ts';
 import { refusalText } from '../../formats/schema/refused-form.ts';
-import { collectedTokens } from '../../formats/schema/token-lists.ts';
-import { isWord } from '../../formats/sql/ddl-objects.ts';
 import { type CatalogQuery, textOf } from './catalog-queries.ts';
 import { SchemaReview } from './schema-review.ts';
 
@@ -16,9 +16,9 @@ export async function reviewCommand(
   );
   let schema = textOf(session, 'name');
   for (const statement of statements) {
-    const tokens = collectedTokens(statement, characterSet);
-    if (isWord(tokens[0], 'use')) schema = tokens[1]?.name ?? '';
-    const form = await review.take(tokens, schema);
+    const text = collectedText(statement, characterSet);
+    if (/^use \S/i.test(statement)) schema = readAtOnce(fromUtf8(text)).tokens[1]?.name ?? '';
+    const form = await review.take({ text, schema });
     if (form !== null) return refusalText(form);
   }
   return null;

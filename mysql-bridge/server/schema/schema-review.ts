@@ -8,12 +8,13 @@ import {
   type SchemaCatalog,
 } from '../../formats/schema/catalog.ts';
 import { ChangedCatalog } from '../../formats/schema/changed-catalog.ts';
+import { readStatement, type StatementText } from '../../formats/schema/read-statement.ts';
 import { labelOf, type RefusedForm } from '../../formats/schema/refused-form.ts';
 import { affectedTables, affectsPrograms } from '../../formats/schema/refused-forms.ts';
-import { schemaTokens, type Tokens } from '../../formats/schema/token-lists.ts';
 import type { CommittedStatement } from '../../formats/sql/committed-statement.ts';
 import { type CatalogQuery, readCatalogSettings } from './catalog-queries.ts';
 import { suspectPrograms } from './form-search.ts';
+import { paced } from './paced.ts';
 import { batchesOf, ServerCatalog } from './server-catalog.ts';
 
 /**
@@ -44,8 +45,9 @@ export class SchemaReview {
   }
 
   /** Null if the statement may run. Only then does it count for the later ones. */
-  async take(tokens: Tokens, schema: string): Promise<RefusedForm | null> {
-    const after = await this.#server.evaluate(() => applyStatement(this.#catalog, tokens, schema));
+  async take(text: StatementText): Promise<RefusedForm | null> {
+    const statement = await paced(readStatement(text));
+    const after = await this.#server.evaluate(() => applyStatement(this.#catalog, statement));
     this.#latest = after.defined;
     const objects = await this.#affected(after);
     const forms = await this.#formsIn(objects, after);
@@ -108,6 +110,6 @@ export async function completedForm(
   query: CatalogQuery,
 ): Promise<RefusedForm | null> {
   const { collation, dialect, schema, text } = statement;
-  const tokens = schemaTokens(text, dialect, textReaderOf(collation) ?? readUtf8);
-  return await (await SchemaReview.open(query)).take(tokens, schema);
+  const read = textReaderOf(collation) ?? readUtf8;
+  return await (await SchemaReview.open(query)).take({ text, schema, dialect, read });
 }
