@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
+import ZongJi from '@vlasky/zongji';
 import { expect, test } from 'vitest';
 import { assert } from '../../base/assert.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
@@ -244,6 +245,34 @@ test('mysqlbinlog cannot start at a position of a dump from which the node leave
   ]);
 
   await expect(reading).rejects.toThrow('--read-from-remote-server');
+});
+
+test('zongji resumes after each commit by its file and position, and misses or repeats none', async () => {
+  await using primary = await startPrimary(1);
+  await using source = await startSource(primary);
+  await appendMixedLog(source, primary);
+  const commitsFrom = async (start: { filename: string; position: number }, count: number) => {
+    const client = new ZongJi({ host: '127.0.0.1', port: source.port, ...replicationAccount });
+    const commits: (typeof start)[] = [];
+    let { filename } = start;
+    client.on('error', () => undefined);
+    client.on('binlog', (event) => {
+      if ('binlogName' in event) filename = event.binlogName;
+      else commits.push({ filename, position: event.nextPosition });
+    });
+    client.start({ ...start, serverId: 77, includeEvents: ['rotate', 'xid'] });
+    await until(() => commits.length >= count).finally(() => client.stop());
+    return commits;
+  };
+
+  const all = await commitsFrom({ filename: 'binraft.000000000001', position: 4 }, 6);
+
+  for (const [at, commit] of all.slice(0, -1).entries()) {
+    const rest = await commitsFrom(commit, 5 - at);
+    expect(rest.map(({ position }) => position)).toEqual(
+      all.slice(at + 1).map(({ position }) => position),
+    );
+  }
 });
 
 test('the mysql client can inspect the binlog port, and gets a clear error for other queries', async () => {
