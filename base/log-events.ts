@@ -265,6 +265,8 @@ export const logEvents = {
       'The shutdown of MySQL made no progress for `stalledMs`, so it is killed. It recovers at its next start, and nothing is lost.',
     'stop-impolite':
       'The primary could not make MySQL read-only before a shutdown, so mysqld is killed. No acknowledged write is lost.',
+    'stop-unverified':
+      'This primary stops although its successor is not verified. If the two turn out to differ, both keep their data until you choose.',
     'stop-without-successor':
       'No replica became ready within `drain.successorWaitMs`, and this primary stops anyway. Writes pause until a replica has caught up.',
     'syncs-left-on':

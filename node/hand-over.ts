@@ -15,7 +15,7 @@ import {
 import { requestWarmUpMs } from './cluster/warm-up.ts';
 import type { NodeParts } from './parts.ts';
 
-/** How long a primary that is stopping waits for its last statements to be verified. */
+/** How long a primary that is stopping waits for its successor to be verified. */
 const verifyMsMax = scaledDeadline(3000);
 /** The roles of a primary during a switchover, and how long they may last together. */
 const switchingRoles: readonly string[] = ['quiescing', 'handing-over', 'resuming'];
@@ -104,20 +104,32 @@ export async function successorToAwait(parts: NodeParts): Promise<AwaitedSuccess
 /**
  * A switchover before a stop, when the wait for a successor is over. If none is ready, it takes
  * the one that is least behind, or leaves the choice to Raft: any successor is better than a
- * failover. Returns why this node still leads; null if it does not.
+ * failover, even one that is not verified. Returns why this node still leads; null if it does not.
  */
 async function handOverForStop(parts: NodeParts, logger: Logger): Promise<string | null> {
-  const { bridge, control, verification } = parts;
-  if (verification.status.unverifiedStatements) await verification.verifyNow(verifyMsMax);
-  if (bridge.state.kind !== 'primary') return null;
-  const { askedNode: self, nodes } = await control.peers.status();
-  // A node that does not answer must not be preferred to one that is known to be behind.
-  const reached = nodes.filter(({ kind }) => kind === 'reached');
-  const soonestMs = awaitedSuccessor(nodes, { self, takeOverMsMax })?.takeOverMs ?? takeOverMsMax;
-  const successor = chooseSuccessor(reached, { self, target: null, takeOverMsMax: soonestMs });
-  const target = successor.kind === 'ready' ? successor.target : null;
+  const { bridge, verification } = parts;
+  const isPrimary = (): boolean => bridge.state.kind === 'primary';
+  if (!isPrimary()) return null;
+  let target = await targetForStop(parts);
+  const obstacle =
+    target === null ? null : await verification.handOver.prepare(target, verifyMsMax);
+  if (obstacle !== null) {
+    logger.warn('stop-unverified', { reason: obstacle });
+    target = await targetForStop(parts);
+  }
+  if (!isPrimary()) return null;
   const { outcome, reason } = await bridge.transfer(target);
   logger.info('transfer-before-stop', { outcome, reason });
   if (outcome === 'handed-over') await parts.proxy.drain.awaitForwarded();
   return outcome === 'handed-over' ? null : reason;
+}
+
+async function targetForStop({ control }: NodeParts): Promise<string | null> {
+  const { askedNode: self, nodes } = await control.peers.status();
+  // A node that does not answer must not be preferred to one that is known to be behind.
+  const reached = nodes.filter(({ kind }) => kind === 'reached');
+  const soonestMs = awaitedSuccessor(nodes, { self, takeOverMsMax })?.takeOverMs ?? takeOverMsMax;
+  const limits = { takeOverMsMax: soonestMs, mustName: true };
+  const successor = chooseSuccessor(reached, { self, target: null, ...limits });
+  return successor.kind === 'ready' ? successor.target : null;
 }

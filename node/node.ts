@@ -124,7 +124,8 @@ function followChanges(
   );
   const ranks = new RankWatch({
     bridge,
-    transfer: (target) => control.operations.transfer(target, { isForwarded: true, warmMs: 0 }),
+    transfer: (target, _why, isInsisted) =>
+      control.operations.transfer(target, { isForwarded: true, warmMs: 0, isInsisted }),
     warmUp: (target) => control.operations.warmUp(target, { warmMs: warmUpMs }),
     pollNow: () => control.watch.pollNow(),
     isDraining: () => shell.drain.isRunning,

@@ -331,7 +331,7 @@ export class NodeParts {
       mysqlVersion: installation.version,
       ...this.#repairFiles,
       connect: () => this.#connect(),
-      cluster: () => this.control.peers.status(),
+      cluster: (awaited) => this.control.peers.status(awaited && { awaited }),
       nodes: (signal) => this.comparison.nodes(signal),
       checks: shell.checks,
       clock: shell.clock,
@@ -423,8 +423,11 @@ export class NodeParts {
         consumers: shell.accessWatch.consumers.listed,
         blockers: await this.#gate.blockers(),
       }),
-      transfer: (target) => this.#transfer(target),
-      verifyNow: async (msMax) => await this.verification.verifyNow(msMax),
+      transfer: (...request) => this.#transfer(...request),
+      handOver: {
+        prepare: (...request) => this.verification.handOver.prepare(...request),
+        confirm: (...request) => this.verification.handOver.confirm(...request),
+      },
       warm: async () => (await this.warming?.warmer.hurry()) ?? null,
       keepMarked: () => this.bridge.repairs.keep(),
       drain: shell.drain,
@@ -473,10 +476,10 @@ export class NodeParts {
     });
   }
 
-  async #transfer(target: string | null): Promise<TransferReport> {
+  async #transfer(...[target, confirm]: Parameters<Bridge['transfer']>): Promise<TransferReport> {
     const { shell, storage } = this.#foundation;
     const begunMs = shell.clock.monotonicMs();
-    const { outcome, reason } = await this.bridge.transfer(target);
+    const { outcome, reason } = await this.bridge.transfer(target, confirm);
     return {
       outcome,
       reason,

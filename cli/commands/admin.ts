@@ -119,7 +119,12 @@ export async function runTransfer(
   admin: AdminAddress,
   target: string | null,
   terminal: Terminal,
-  options: { readonly json?: boolean; readonly warmMs: number; readonly clock: Clock },
+  options: {
+    readonly json?: boolean;
+    readonly warmMs: number;
+    readonly isKept?: boolean;
+    readonly clock: Clock;
+  },
 ): Promise<void> {
   const warming = { ...options, terminal: options.json === true ? null : terminal };
   const report = await requestTransfer(admin, target, warming);

@@ -73,7 +73,8 @@ async function keepData(admin: AdminAddress, node: string, shell: CommandShell):
     terminal.line('Nothing was changed.');
     return 1;
   }
-  if (!isPrimary) await runTransfer(admin, node, terminal, { warmMs: 0, clock: shell.clock });
+  if (!isPrimary)
+    await runTransfer(admin, node, terminal, { warmMs: 0, isKept: true, clock: shell.clock });
   const report = await requestRepair(admin, node, (share) => terminal.progress('comparing', share));
   const open = openPoints(report);
   const reseeded = report.rebuilds.filter(({ refusal }) => refusal === null).map((one) => one.node);

@@ -13,6 +13,8 @@ export async function requestTransfer(
   warming?: WarmingShell & {
     /** Runs after the wait for warmth. If it rejects, there is no switchover. */
     readonly checkAgain?: () => Promise<void>;
+    /** An operator keeps the target's data, so it need not be verified. */
+    readonly isKept?: boolean;
   },
 ): Promise<TransferReport> {
   const replaced = warming === undefined ? null : await warmSuccessor(address, target, warming);
@@ -22,6 +24,9 @@ export async function requestTransfer(
     return { outcome: 'refused', reason, from: replaced, to: null, durationMs: 0 };
   }
   await warming?.checkAgain?.();
-  const request = { body: { target, warm: warming === undefined }, timeoutMs };
+  const request = {
+    body: { target, warm: warming === undefined, keep: warming?.isKept },
+    timeoutMs,
+  };
   return (await answerOf(await askNode(address, '/transfer', request))) as TransferReport;
 }

@@ -13,9 +13,17 @@ import { type PeerAccess, type PeerAnswer, requestPeer } from './client/peer-req
 
 /** The timeout of requests whose work does not grow with the data. */
 const answerTimeoutMs = scaledDeadline(60_000);
-/** The timeout of requests that a node answers without MySQL. */
+/** The timeout of requests that a node answers at once. */
 const quickTimeoutMs = scaledDeadline(2_000);
-const quick: readonly CompareName[] = ['progress', 'record', 'verified', 'checked', 'differs'];
+const quick: readonly CompareName[] = [
+  'progress',
+  'record',
+  'verified',
+  'checked',
+  'differs',
+  'disputed',
+  'prepare',
+];
 /** These change nothing, and come several times for each table: they use a kept connection. */
 const repeatable: readonly CompareName[] = [
   'progress',
@@ -28,6 +36,7 @@ const repeatable: readonly CompareName[] = [
   'rows',
   'chosenRows',
   'entryZone',
+  'prepare',
 ];
 
 /** Another node in a comparison, reached through its admin port. Its responses are trusted. */

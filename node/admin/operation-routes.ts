@@ -26,9 +26,11 @@ export function transferRoute({ members, operations }: OperationParts): Handler 
     const target = memberOrNull(request.body, 'target', members);
     if (target === undefined)
       return badRequest(reply, expected('{"target": NODE} or {"target": null}', members));
-    const { warm = true }: { readonly warm?: unknown } = Object(request.body);
+    const { warm = true, keep = false }: Record<string, unknown> = Object(request.body);
     if (typeof warm !== 'boolean') return badRequest(reply, '"warm" is true or false');
-    return operations.transfer(target, { ...sourceOf(request), ...(!warm && { warmMs: 0 }) });
+    if (typeof keep !== 'boolean') return badRequest(reply, '"keep" is true or false');
+    const options = { ...(!warm && { warmMs: 0 }), ...(keep && { isInsisted: true }) };
+    return operations.transfer(target, { ...sourceOf(request), ...options });
   };
 }
 

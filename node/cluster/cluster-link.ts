@@ -42,7 +42,12 @@ export type NodeRequest =
   | { readonly kind: 'sessions' }
   | { readonly kind: 'history'; readonly after: string | null }
   | { readonly kind: 'suspects' }
-  | { readonly kind: 'transfer'; readonly target: string | null; readonly isWarmedFirst?: boolean }
+  | {
+      readonly kind: 'transfer';
+      readonly target: string | null;
+      readonly isWarmedFirst?: boolean;
+      readonly isInsisted?: boolean;
+    }
   | { readonly kind: 'warm'; readonly node: string }
   | { readonly kind: 'reads'; readonly request: ReadRequest }
   | ({ readonly kind: 'drain' } & DrainRequest)

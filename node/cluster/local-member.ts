@@ -1,3 +1,4 @@
+import type { HandOverCheck } from '../../mysql-bridge/consistency/verify/hand-over-check.ts';
 import type { WarmthStatus } from '../../mysql-bridge/server-state/warming/core/warmth.ts';
 import type { SnapshotRequestResult } from '../../mysql-bridge/storage/snapshot/snapshot-schedule.ts';
 import type { SessionList } from '../../proxy/index.ts';
@@ -62,10 +63,13 @@ export interface LocalMember {
   latency(): LatencyReport;
   /** The client sessions on this node's MySQL. */
   sessions(): Promise<SessionList>;
-  /** Transfers leadership to `target`; null lets Raft choose. Never rejects. */
-  transfer(target: string | null): Promise<TransferReport>;
-  /** Verifies pending statements at once, and waits for that at most this long. Needs MySQL. */
-  verifyNow?(msMax: number): Promise<void>;
+  /** See `Bridge.transfer`. Null lets Raft choose. Never rejects. */
+  transfer(
+    target: string | null,
+    confirm?: (signal: AbortSignal) => Promise<void>,
+  ): Promise<TransferReport>;
+  /** Verifies the target of a switchover. Needs MySQL. */
+  readonly handOver?: Pick<HandOverCheck, 'confirm' | 'prepare'>;
   /** See `ReplicaWarmer.hurry`. Needs MySQL. */
   warm?(): Promise<WarmthStatus | null>;
   /** See `Repairs.keep`. Needs MySQL. */

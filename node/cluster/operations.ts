@@ -29,6 +29,11 @@ export interface RequestSource {
   readonly isForwarded: boolean;
 }
 
+interface TransferRequest extends WarmUpRequest {
+  /** An operator keeps the target's data, or the primary cannot go on. See `transfer.ts`. */
+  readonly isInsisted?: boolean;
+}
+
 /** The wait for the target of a planned switchover to be warm. */
 interface WarmUpRequest {
   /** How long it may take. */
@@ -65,7 +70,12 @@ export class Operations {
   /** Transfers leadership to `target`; null chooses a follower that can serve soon. */
   async transfer(
     target: string | null,
-    { warmMs = requestWarmUpMs, isWanted = () => true, ...source }: RequestSource & WarmUpRequest,
+    {
+      warmMs = requestWarmUpMs,
+      isWanted = () => true,
+      isInsisted = false,
+      ...source
+    }: RequestSource & TransferRequest,
   ): Promise<TransferReport> {
     const { self, local, clock } = this.#options;
     if (target !== null && local.status().raft.leaderId === target) {
@@ -81,10 +91,16 @@ export class Operations {
         peers: this.#peers,
         warmUp: warmMs > 0 ? (node) => this.warmUp(node, { warmMs, isWanted }) : undefined,
         isWanted,
+        isInsisted,
       });
     }
     const isWarmedFirst = warmMs > 0;
-    const forwarded = await this.#forward(leader, { kind: 'transfer', target, isWarmedFirst });
+    const forwarded = await this.#forward(leader, {
+      kind: 'transfer',
+      target,
+      isWarmedFirst,
+      ...(isInsisted && { isInsisted }),
+    });
     return forwarded.outcome === 'answered'
       ? forwarded.report
       : { ...forwarded, from: leader.id, to: target, durationMs: 0 };

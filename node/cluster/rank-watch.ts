@@ -36,10 +36,16 @@ const settleMs = 60_000;
 const slowMemoryMs = 300_000;
 /** A primary whose data is in doubt stays this long, because a comparison may end the doubt. */
 const doubtMs = 60_000;
+const insistedCauses: readonly string[] = ['full-disk', 'hang', 'faulty-data'];
 
 export interface RankWatchParts {
   readonly bridge: Pick<Bridge, 'letOthersGoFirst' | 'state'>;
-  readonly transfer: (target: string, why: RankReason) => Promise<TransferReport>;
+  /** `isInsisted`: the primary cannot go on, so an unverified target is better than none. */
+  readonly transfer: (
+    target: string,
+    why: RankReason,
+    isInsisted: boolean,
+  ) => Promise<TransferReport>;
   /** Waits for the target's cache. Never rejects. */
   readonly warmUp: (target: string) => Promise<void>;
   readonly pollNow: () => void;
@@ -187,7 +193,7 @@ export class RankWatch {
   async #transfer({ node: target, why }: Challenger, cause: string): Promise<void> {
     const { clock, logger, transfer } = this.#parts;
     this.#isTransferring = true;
-    const { outcome, reason } = await transfer(target, why);
+    const { outcome, reason } = await transfer(target, why, insistedCauses.includes(cause));
     this.#isTransferring = false;
     if (outcome !== 'handed-over') this.#failedMs.set(cause, clock.monotonicMs());
     const event = why === 'older-mysql' ? 'transfer-to-older-mysql' : 'transfer-to-better-node';

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { hasPassed } from '../../mysql-bridge/consistency/verify/verified-state.ts';
 import {
   type ClusterStatus,
   type NodeStatus,
@@ -61,5 +62,5 @@ function healthyReplicas(cluster: ClusterStatus | null): readonly NodeStatus[] {
 function isVerifiedUpTo({ verification }: NodeStatus, index: number): boolean {
   if (verification === undefined || verification.retried) return false;
   if (verification.guessed?.some(({ isSuspect }) => isSuspect)) return false;
-  return verification.unverifiedStatements === 0 || verification.verifiedIndex >= index;
+  return !verification.open?.some(({ isLasting }) => isLasting) && hasPassed(verification, index);
 }

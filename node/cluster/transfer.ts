@@ -4,31 +4,34 @@ import { takeOverMsMax } from '../../mysql-bridge/replication/flow/backlog-limit
 import type { LocalMember, TransferReport } from './local-member.ts';
 import { awaitMoves } from './moved-sessions.ts';
 import type { Peers } from './peers.ts';
-import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
+import type { ClusterStatus, NodeStatus } from './status/node-status.ts';
 import { chooseSuccessor, type Successor } from './status/successor.ts';
 import { nodeToWarm } from './warm-up.ts';
 
 const pollMs = 50;
 /** How long to wait for a follower that has just joined, or that lags for a moment. */
 const readyWaitMs = scaledDeadline(3000);
-/** How long to wait for the latest DDL and account statements to be verified. */
+/** How long to wait for the successor to be verified, while clients still write. */
 const verifyWaitMs = scaledDeadline(8000);
 const servingWaitMs = scaledDeadline(15_000);
 
 export interface TransferOptions {
   readonly self: string;
-  readonly local: Pick<LocalMember, 'status' | 'transfer' | 'verifyNow'>;
+  readonly local: Pick<LocalMember, 'handOver' | 'status' | 'transfer'>;
   readonly peers: Pick<Peers, 'status'>;
   /** Waits for this node to be warm. Absent if the switchover must not wait. */
   readonly warmUp?: ((node: string) => Promise<void>) | undefined;
   /** Asked after that wait. */
   readonly isWanted: () => boolean;
+  /** The switchover goes ahead even if its target is not verified. */
+  readonly isInsisted: boolean;
   readonly clock: Clock;
 }
 
 /**
  * Transfers leadership from this node to one that can serve soon, and reports when that node
  * accepts writes and the sessions have moved. Clients are not paused until a successor is found.
+ * Every planned handover comes here, so this is where `hand-over-rule.ts` is enforced.
  */
 export async function transferLeadership(
   target: string | null,
@@ -38,14 +41,17 @@ export async function transferLeadership(
   const { raft } = local.status();
   // A node that does not lead refuses, and gives its own reason.
   if (raft.role !== 'leader') return await local.transfer(target);
-  const { successor, nodes } = await awaitWarmSuccessor(target, options);
+  const { successor, nodes } = await awaitVerifiedSuccessor(target, options);
   if (successor.kind === 'none') {
     const isLeader = local.status().raft.role === 'leader';
     const reason = isLeader ? successor.reason : `${self} lost leadership while it waited`;
     return { outcome: 'refused', reason, from: self, to: target, durationMs: 0 };
   }
   const begunMs = clock.monotonicMs();
-  const report = await local.transfer(successor.target);
+  const { target: chosen } = successor;
+  const report = await local.transfer(chosen, async (signal) => {
+    if (chosen !== null && !options.isInsisted) await local.handOver?.confirm(chosen, signal);
+  });
   if (report.outcome !== 'handed-over') return report;
   const serving = await awaitServing(raft.term, options);
   // The former primary reports late, so that its polls do not prolong the pause.
@@ -65,6 +71,23 @@ export async function transferLeadership(
 interface Choice {
   readonly successor: Successor;
   readonly nodes: ClusterStatus['nodes'];
+}
+
+/** If the best successor cannot be verified, another one may have been meanwhile. */
+async function awaitVerifiedSuccessor(
+  target: string | null,
+  options: TransferOptions,
+): Promise<Choice> {
+  const { local, isInsisted } = options;
+  const obstacleOf = async ({ successor }: Choice, msMax: number): Promise<string | null> =>
+    successor.kind === 'ready' && successor.target !== null
+      ? ((await local.handOver?.prepare(successor.target, msMax)) ?? null)
+      : null;
+  const first = await awaitWarmSuccessor(target, options);
+  if ((await obstacleOf(first, verifyWaitMs)) === null) return first;
+  const second = await awaitSuccessor(target, options);
+  const reason = isInsisted ? null : await obstacleOf(second, 0);
+  return reason === null ? second : { ...second, successor: { kind: 'none', reason } };
 }
 
 /** The successor is chosen again after a wait, because anything may have changed meanwhile. */
@@ -90,13 +113,10 @@ async function awaitSuccessor(
   { self, clock, local, peers }: TransferOptions,
 ): Promise<Choice> {
   let { nodes } = await peers.status();
-  if (reachedOf({ nodes }).some(({ verification }) => verification?.unverifiedStatements)) {
-    await local.verifyNow?.(verifyWaitMs);
-    ({ nodes } = await peers.status());
-  }
+  const mustName = local.handOver !== undefined;
   const untilMs = clock.monotonicMs() + readyWaitMs;
   for (;;) {
-    const successor = chooseSuccessor(nodes, { self, target, takeOverMsMax });
+    const successor = chooseSuccessor(nodes, { self, target, takeOverMsMax, mustName });
     if (successor.kind === 'ready' || clock.monotonicMs() >= untilMs) return { successor, nodes };
     await clock.delay(pollMs);
     ({ nodes } = await peers.status());

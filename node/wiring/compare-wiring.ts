@@ -27,6 +27,7 @@ import type { RebuildHistory } from '../../mysql-bridge/consistency/repair/rebui
 import { RepairTarget } from '../../mysql-bridge/consistency/row-repair/repair-target.ts';
 import { SqlRowTransaction } from '../../mysql-bridge/consistency/row-repair/row-transaction.ts';
 import type { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
+import { keptNodes } from '../../mysql-bridge/consistency/verify/verified-state.ts';
 import type { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
@@ -95,6 +96,8 @@ export class NodeComparison implements CheckHost {
       role: () => bridge.state.kind,
       intake: () => intake.current,
       ticket: () => wiring.verification().ticket,
+      kept: () => keptNodes(config.node, wiring.verification().status),
+      prepare: async (request) => await wiring.verification().prepare(request),
       changed: (request) => wiring.verification().changed(request),
       onFlush: () => wiring.verification().flush(),
       onDamage: (damage) => bridge.repairs.damaged(damage),
@@ -106,6 +109,7 @@ export class NodeComparison implements CheckHost {
       onVerified: (request) => wiring.verification().verified(request),
       onChecked: async (request) => await wiring.verification().checked(request),
       onDiffers: async (request) => await wiring.verification().differences.change(request),
+      onDisputed: async (request) => await wiring.verification().disputed(request),
       onReseed: (request) => bridge.repairs.overruled(request),
     });
     const { percent, pauseMinutes, minutesPerDay } = config.check;

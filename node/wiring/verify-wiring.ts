@@ -11,7 +11,7 @@ import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
 export interface VerifyWiring extends Omit<VerificationParts, 'otherServers' | 'peers'> {
-  readonly cluster: () => Promise<ClusterStatus>;
+  readonly cluster: (awaited?: readonly string[]) => Promise<ClusterStatus>;
 }
 
 export interface RepairFiles {
@@ -31,7 +31,7 @@ export function buildVerification(wiring: VerifyWiring): Verification {
   return new Verification({
     ...wiring,
     otherServers: async () => otherServers(await cluster(), raft.status, mysqlVersion),
-    peers: async () => verifiedPeers(await cluster(), raft.status),
+    peers: async (awaited) => verifiedPeers(await cluster(awaited), raft.status),
   });
 }
 

@@ -161,7 +161,7 @@ test('a follower with a differing row is repaired, and rebuilt if that happens a
   expect(await check()).toMatchObject({ status: 0 });
 });
 
-test('a diverged primary is rebuilt only after a transfer has made it a follower', async () => {
+test('a diverged primary is rebuilt only after an operator has chosen another node', async () => {
   const primary = await cluster.leader();
   await writeHidden(cluster.node(primary.node), primary, [
     'DELETE FROM shop.orders WHERE id = 5',
@@ -184,9 +184,9 @@ test('a diverged primary is rebuilt only after a transfer has made it a follower
     rebuilds: [],
   });
 
-  expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
-  await cluster.settled();
-  expect(await check()).toMatchObject({ status: 1 });
+  expect(await cluster.transfer(null)).toMatchObject({ outcome: 'refused' });
+  const kept = cluster.nodes.find(({ id }) => id !== primary.node);
+  await mustSucceed(['repair', '--keep', kept?.id ?? '', '--admin', String(kept?.adminPort)]);
   await replaced(primary);
   expect(await check()).toMatchObject({ status: 0 });
 });

@@ -4,6 +4,7 @@ import { SystemClock } from '../../base/clock.ts';
 import { CompareSession } from '../../mysql-bridge/consistency/compare/compare-session.ts';
 import { matchDefinitions } from '../../mysql-bridge/consistency/compare/core/match-definitions.ts';
 import { scopeOf } from '../../mysql-bridge/consistency/compare/core/statement-scope.ts';
+import { readDefinitions } from '../../mysql-bridge/consistency/compare/definitions.ts';
 import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
 import { TablespaceAges } from '../../mysql-bridge/consistency/compare/tablespace-ages.ts';
 import type { Key } from '../../mysql-bridge/formats/sql/table-sql.ts';
@@ -131,10 +132,11 @@ test.for(['ENUM', 'SET'])('a value of an %s counts by its text', async (type) =>
   expect(await hashOf('two')).not.toBe(await hashOf('one'));
 });
 
-// MySQL 8 does not tell these members, which is in docs/known-issues.md.
-(isMysql8 ? test.fails : test).for([
+test.for([
   "(v ENUM('it''s', 'a,b', '#'))",
   "(v SET('no', '#'))",
+  `(v SET(${Array.from({ length: 63 }, (_, position) => `'m${position}'`).join()}, '#') NOT NULL)`,
+  "(id INT PRIMARY KEY, v ENUM('#') CHARSET utf16 INVISIBLE) PARTITION BY HASH (id)",
   `(v ENUM(${Array.from({ length: 1200 }, (_, position) => `'${position}'`).join()}, '#'))`,
 ])('an emoji in a member counts, although MySQL shows a question mark: %#', expectEmojiToCount);
 
@@ -151,6 +153,59 @@ async function expectEmojiToCount(text: string) {
   expect(same).toBe(one);
   expect(other).not.toBe(one);
 }
+
+test.for([
+  ['FLOAT', ''],
+  ['FLOAT NOT NULL', ''],
+  ['FLOAT NOT NULL', 'SELECT 1 AS n'],
+] as const)('all digits of the default of a %s count: %s', async ([type, rows]) => {
+  const table = (value: string): string => `(v ${type} DEFAULT ${value}) ${rows}`;
+  const [one, same] = await digestsOf(table('1.2345678'), table('1.23456780001'));
+  const [, other] = await digestsOf(table('1.2345678'), table('1.23457'));
+  expect(same).toBe(one);
+  expect(other).not.toBe(one);
+});
+
+test('a node that cannot read exact values is compared without them', async () => {
+  await digestsOf('(v FLOAT DEFAULT 1.2345678)', '(v INT)');
+  const [exact] = await session.definitions([{ schema: 'one', name: 't' }]);
+  const [plain] = await session.current((ask) =>
+    readDefinitions(ask, [{ schema: 'one', name: 't' }]),
+  );
+  expect(plain?.canonical?.exact).toBeUndefined();
+  expect(plain?.digest).toBe(exact?.digest);
+  expect(new Set(matchDefinitions([exact, plain]).texts).size).toBe(1);
+});
+
+test('a definition names the objects on which its text depends', async () => {
+  for (const sql of [
+    'CREATE DATABASE deps',
+    'CREATE TABLE one.`pa``rent` (id INT PRIMARY KEY)',
+    'CREATE TABLE deps.own (id INT PRIMARY KEY)',
+    `CREATE TABLE deps.child (a INT, b INT, FOREIGN KEY (a) REFERENCES one.\`pa\`\`rent\` (id),
+       FOREIGN KEY (b) REFERENCES deps.own (id)) TABLESPACE shared`,
+    'CREATE TRIGGER deps.Audit BEFORE INSERT ON deps.child FOR EACH ROW DO 1',
+    'CREATE FUNCTION deps.f() RETURNS INT DETERMINISTIC RETURN 1',
+    'CREATE VIEW deps.inner_view AS SELECT id, deps.f() AS f FROM deps.own',
+    'CREATE VIEW deps.outer_view AS SELECT id FROM deps.inner_view',
+  ])
+    await root.query(sql);
+
+  const objects = await session.definitions([{ schema: 'deps', name: null }]);
+  await root.query('DROP DATABASE deps');
+  await root.query('DROP TABLE one.`pa``rent`');
+
+  const found = objects.map(({ name, dependencies }) => [
+    name,
+    dependencies?.map(({ schema, name: other }) => `${schema}.${other}`).sort(),
+  ]);
+  expect(Object.fromEntries(found)).toMatchObject({
+    own: ['deps.'],
+    child: ['.shared', 'deps.', 'deps.own', 'one.pa`rent'],
+    Audit: ['deps.', 'deps.child'],
+    outer_view: ['deps.', 'deps.f', 'deps.inner_view', 'deps.own'],
+  });
+});
 
 test('a default that CREATE TABLE … SELECT has copied equals one that was written out', async () => {
   const columns = "(v TEXT DEFAULT ('x'), w INT COMMENT 'why?')";

@@ -67,6 +67,7 @@ const longest: readonly string[] = [
   'replay',
   'production-move',
   'repair',
+  'unverified',
   'power-cuts',
   'members',
   'import',

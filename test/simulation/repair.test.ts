@@ -17,3 +17,15 @@ test('no repair discards the last good copy, and the cluster gets a primary agai
   expect(repairs).toBeGreaterThan(2);
   expect(rowRepairs).toBeGreaterThan(0);
 });
+
+test.for([
+  ['a planned switchover never goes to a server with another result (G13)', 9],
+  ['a primary that fails or stops keeps its unverified result until a choice (G11)', 21],
+] as const)('%s', async ([, seed]) => {
+  const plan = repairScenario.draw(seed, { nodeCount: 3, faultyMs: 30_000 });
+
+  const report = await repairScenario.run(plan, new Trace({ linesMax: 0, level: 'important' }));
+
+  expect(report.violation).toBeNull();
+  expect(report.counts['repairs']).toBeGreaterThan(0);
+});

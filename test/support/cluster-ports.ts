@@ -72,6 +72,7 @@ const users = [
   'cutover',
   'last-copy',
   'full-disks',
+  'unverified',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];

@@ -38,6 +38,8 @@ export interface CheckDifference {
   readonly seenAt: readonly number[];
   /** The first rows that differ, such as `the row with id = 5 is missing on n1`. */
   readonly rows?: readonly string[];
+  /** For a definition: see `readDependencies`. */
+  readonly dependencies?: readonly TableName[];
   /** After a statement: the rows are equal in all columns that it has not computed. */
   readonly isOnlyComputed?: boolean;
   /** Saves the repair that follows from reading the same rows again. */

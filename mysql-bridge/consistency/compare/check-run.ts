@@ -7,10 +7,11 @@ import {
   type CheckedTable,
   type CheckProgress,
   type CheckReport,
+  detailOf,
   type NotCompared,
   outcomeOf,
 } from './check-report.ts';
-import type { ComparedNode, Rewritten } from './compare-protocol.ts';
+import { type ComparedNode, faultOf, type Rewritten } from './compare-protocol.ts';
 import { ComparedViews } from './compared-views.ts';
 import {
   accountBatches,
@@ -55,6 +56,9 @@ export interface CheckRunOptions {
   readonly computedColumns?: (table: string) => readonly string[] | null;
   /** A background comparison yields to one that an operator has started. */
   readonly isBackground: boolean;
+  /** See the request `begin`. */
+  readonly isYielding?: boolean;
+  readonly isUrgent?: () => boolean;
   /** Without it, a slow replica is waited for. */
   readonly late?: LatePolicy;
   /** The comparison is broken off once all of these nodes are left out. */
@@ -76,7 +80,7 @@ export interface CheckRunOptions {
 export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
   const { clock, scope, signal } = options;
   const startedAt = new Date(clock.wallMs()).toISOString();
-  const isYielding = options.isBackground && scope === undefined;
+  const { isYielding = options.isBackground && scope === undefined } = options;
   const views = new ComparedViews({ ...options, isYielding, isPrimaryRight: scope !== undefined });
   const run = new CheckRun(options, views);
   const { found } = run;
@@ -91,8 +95,11 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
   }
   for (const [node, reason] of views.missing) found.notCompared.push({ name: null, node, reason });
   if (isFullCheck(options) && outcomeOf(found) === 'equal') await views.announceEqual();
+  if (scope === undefined) await reportDisputes(found.differences, views);
   const repaired =
-    scope === undefined ? await repairOutvoted(found.differences, options) : { rebuilds: [] };
+    scope === undefined
+      ? await repairOutvoted(found.differences, { ...options, kept: views.kept })
+      : { rebuilds: [] };
   return {
     outcome: outcomeOf(found),
     startedAt,
@@ -103,6 +110,23 @@ export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
     ...found,
     ...repaired,
   };
+}
+
+/** The primary keeps these on disk, and does not hand over until they are decided. */
+async function reportDisputes(
+  differences: readonly CheckDifference[],
+  { present, primary }: ComparedViews,
+): Promise<void> {
+  const disputes = differences
+    .filter(({ verdict }) => verdict !== 'followers-odd')
+    .map((difference) => {
+      const others = present.map(({ id }) => id).filter((id) => id !== primary);
+      const isMajority = (id: string): boolean => !difference.odd.includes(id);
+      const odd = difference.verdict === 'primary-odd' ? others.filter(isMajority) : others;
+      return { name: difference.name, detail: detailOf(difference), odd };
+    });
+  const node = present.find(({ id }) => id === primary);
+  if (node && disputes.length > 0) await faultOf(node.ask('disputed', { disputes }));
 }
 
 function isFullCheck({ wanted, names, scope }: CheckRunOptions): boolean {

@@ -3,6 +3,7 @@ import type { Key, RowRange, TableName } from '../../formats/sql/table-sql.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
 import { CompareError, type CompareFaultKind } from '../repair/compare-error.ts';
 import type { ReseedRequest } from '../repair/core/repair-types.ts';
+import type { Dispute, OpenObject, VerificationStatus } from '../verify/verification-status.ts';
 import type { ChosenRows } from './chosen-rows.ts';
 import type { DefinedName, TableEstimate } from './core/compared-name.ts';
 import type { ObjectKind } from './core/definition-text.ts';
@@ -55,12 +56,17 @@ export interface NamedObject {
   /** `rows` stands for the rows and indexes of a table, and `table` for its definition. */
   readonly kind: ObjectKind | 'rows';
   readonly name: string;
+  /** See `readDependencies`. Without them, a definition may depend on anything. */
+  readonly dependencies?: readonly TableName[] | undefined;
 }
 
 /** The part of a table that was rewritten: all, or the named partitions, which may be none. */
 export type Rewritten = 'all' | readonly string[];
 
-export interface ObjectDigest extends ListedObject, DefinitionDigests {
+export interface ObjectDigest
+  extends ListedObject,
+    DefinitionDigests,
+    Pick<NamedObject, 'dependencies'> {
   /** Why the definition could not be read. */
   readonly reason?: string;
   /** What the server has rewritten of a table since `statementsAfter`; absent if unknown. */
@@ -140,7 +146,11 @@ export interface CompareAnswers {
     readonly role: 'primary' | 'replica';
     readonly method?: number;
     readonly revision?: number;
+    /** Version 0.7.0 and earlier omit this and `kept`. */
+    readonly serverUuid?: string;
     readonly ticket?: CheckTicket | undefined;
+    /** The nodes whose data, as far as this one knows, no majority may overrule. */
+    readonly kept?: readonly string[];
   };
   /** A number that changes while the node works on another request of this comparison. */
   readonly progress: { readonly work: number };
@@ -191,6 +201,13 @@ export interface CompareAnswers {
    * leadership to equal nodes, and the primary compares and repairs them.
    */
   readonly differs: Record<string, never>;
+  /** To the primary: a check has found differences that no majority decides in its favour. */
+  readonly disputed: Record<string, never>;
+  /**
+   * From a primary that wants to hand over: the replica waits briefly until it has applied the log,
+   * and compares its guesses without pauses.
+   */
+  readonly prepare: { readonly isApplied: boolean; readonly verification: VerificationStatus };
   /** From the primary: a statement left this replica different, and it must take a copy. */
   readonly reseed: Record<string, never>;
   /** To the primary: a replica has refused a transaction, so the primary flushes its redo log. */
@@ -207,6 +224,8 @@ interface CompareArguments {
     readonly isPolling?: boolean;
     /** Any other comparison may take this node while this one waits for a slower node. */
     readonly isYielding?: boolean;
+    /** A switchover waits for this comparison, so one that yields gives way at once. */
+    readonly isUrgent?: boolean;
   };
   readonly progress: Record<string, never>;
   readonly hold: Record<string, never>;
@@ -271,7 +290,11 @@ interface CompareArguments {
     readonly doubtId?: number;
     /** The primary has taken over the disputes that the replica found as an earlier primary. */
     readonly hasDisputes?: boolean;
+    /** The objects that are not found equal yet, and the log index before their statements. */
+    readonly open?: { readonly objects: readonly OpenObject[]; readonly after: number | null };
   };
+  readonly disputed: { readonly disputes: readonly Omit<Dispute, 'ruling'>[] };
+  readonly prepare: { readonly index: number };
   /** The check began at the log index `upTo`. */
   readonly checked: { readonly upTo: number; readonly ticket: CheckTicket };
   readonly differs: {

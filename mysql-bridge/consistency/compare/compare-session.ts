@@ -96,6 +96,7 @@ export class CompareSession {
    * settings.
    */
   #threads = '';
+  #serverUuid = '';
 
   constructor(connect: () => SqlConnection, clock: Clock) {
     this.#reads = new WatchedReads(connect, clock);
@@ -106,6 +107,10 @@ export class CompareSession {
   /** See `WatchedReads.progress`. */
   get progress(): number {
     return this.#reads.progress;
+  }
+
+  get serverUuid(): string {
+    return this.#serverUuid;
   }
 
   /** For `isPolling`, see the request `begin`. */
@@ -121,7 +126,9 @@ export class CompareSession {
     }
     if (!isPolling) await this.#ask(this.#view, `SET max_execution_time = ${unpolledMsMax}`);
     this.#threads = this.#threadsNow();
-    const [row] = await this.#ask(this.#facts, 'SELECT @@max_allowed_packet AS bytes');
+    const sql = 'SELECT @@max_allowed_packet AS bytes, @@server_uuid AS uuid';
+    const [row] = await this.#ask(this.#facts, sql);
+    this.#serverUuid = textOf(row, 'uuid');
     if (Number(textOf(row, 'bytes')) >= packetBytesMin) return;
     throw new CompareError('never', `max_allowed_packet is below ${packetBytesMin} bytes`);
   }
@@ -174,7 +181,9 @@ export class CompareSession {
     wanted: readonly WantedName[],
     mentions?: Mentions,
   ): Promise<readonly ObjectDigest[]> {
-    return await this.current((ask) => readDefinitions(ask, wanted, mentions));
+    return await this.current((ask) =>
+      readDefinitions(ask, wanted, mentions, { isThorough: true }),
+    );
   }
 
   /** Adds to each table what the server has rewritten of it after a log index. */

@@ -29,6 +29,7 @@ import type { Pacer } from './pacer.ts';
 const viewMsMax = 5_000;
 const pauseMs = 500;
 const giveWayMs = 1_000;
+const urgentPauseMs = 50;
 /** How often a node may fail before the others go on without it. */
 const faultsMax: Readonly<Record<CompareFaultKind, number>> = {
   never: 1,
@@ -60,6 +61,8 @@ export class ComparedViews {
   readonly #giveWayMs: number;
   readonly #revisions = new Map<string, number>();
   readonly #isYielding: boolean;
+  readonly #isUrgent: () => boolean;
+  readonly #kept = new Set<string>();
   readonly #late: LateReplicas | undefined;
   readonly #tickets = new Map<string, CheckTicket>();
   /** Null in the background, where a comparison is resumed or repeated instead. */
@@ -80,6 +83,7 @@ export class ComparedViews {
     readonly isPrimaryRight: boolean;
     /** See the request `begin`. */
     readonly isYielding?: boolean;
+    readonly isUrgent?: () => boolean;
     /** Without it, a slow replica is waited for. */
     readonly late?: LatePolicy;
     readonly pacer?: Pacer;
@@ -90,6 +94,7 @@ export class ComparedViews {
     this.#giveWayMs = options.giveWayMs ?? giveWayMs;
     this.#pacer = options.pacer;
     this.#isYielding = options.isYielding ?? false;
+    this.#isUrgent = options.isUrgent ?? (() => false);
     this.#late = options.late && new LateReplicas(options.late, options.clock);
     this.#nodes = options.nodes;
     this.#clock = options.clock;
@@ -101,6 +106,11 @@ export class ComparedViews {
   /** Nodes that are not compared, and why. */
   get missing(): ReadonlyMap<string, string> {
     return this.#missing;
+  }
+
+  /** See the answer to `begin`. */
+  get kept(): ReadonlySet<string> {
+    return this.#kept;
   }
 
   get present(): readonly ComparedNode[] {
@@ -161,7 +171,7 @@ export class ComparedViews {
       const isGivingWay = this.#isBackground && isBusy;
       // Waiting for an operator's comparison, or for an absent node, does not count as an attempt.
       if (isGivingWay || this.#absence?.mayRetry()) attempt -= 1;
-      await this.#clock.delay(isGivingWay ? this.#giveWayMs : pauseMs, { signal: this.#signal });
+      await this.#clock.delay(isGivingWay ? this.#busyPauseMs : pauseMs, { signal: this.#signal });
       this.#pacer?.discount(this.#clock.monotonicMs() - begunMs);
     }
     const few = 'fewer than two nodes can be compared';
@@ -227,6 +237,10 @@ export class ComparedViews {
     return result.value;
   }
 
+  get #busyPauseMs(): number {
+    return this.#isUrgent() ? urgentPauseMs : this.#giveWayMs;
+  }
+
   async #open(pinned: string | undefined): Promise<void> {
     this.#phase = 'opening';
     const begun = await this.#each(this.present, (node, stop) => this.#begin(node, stop));
@@ -258,7 +272,9 @@ export class ComparedViews {
 
   async #begin(node: ComparedNode, stop: AbortSignal): Promise<CompareAnswers['begin']> {
     const request = { isBackground: this.#isBackground, method: compareMethod, isPolling: true };
-    const begun = await node.ask('begin', { ...request, isYielding: this.#isYielding }, stop);
+    const precedence = { isYielding: this.#isYielding, isUrgent: this.#isUrgent() };
+    const begun = await node.ask('begin', { ...request, ...precedence }, stop);
+    for (const id of begun.kept ?? []) this.#kept.add(id);
     if (begun.ticket && this.#firstIndex === null) this.#tickets.set(node.id, begun.ticket);
     this.#revisions.set(node.id, begun.revision ?? 0);
     if (begun.method === compareMethod) return begun;

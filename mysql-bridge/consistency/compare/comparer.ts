@@ -6,6 +6,7 @@ import type { RowFormat } from '../../formats/sql/row-text.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import { CompareError } from '../repair/compare-error.ts';
+import { hasPrimaryData } from '../repair/core/primary-roles.ts';
 import { awaitWriters } from './await-writers.ts';
 import { hashChosenRows } from './chosen-rows.ts';
 import {
@@ -47,6 +48,8 @@ export interface ComparerParts {
   intake(): AckHold | null;
   connect(): SqlConnection;
   ticket(): CheckTicket | undefined;
+  kept(): readonly string[];
+  prepare(request: CompareRequest<'prepare'>['with']): Promise<CompareAnswers['prepare']>;
   changed(request: CompareRequest<'changed'>['with']): Promise<CompareAnswers['changed']>;
   onFlush(): void;
   onDamage(damage: string): void;
@@ -61,6 +64,7 @@ export interface ComparerParts {
   onVerified(request: CompareRequest<'verified'>['with']): void;
   onChecked(request: CompareRequest<'checked'>['with']): Promise<void>;
   onDiffers(request: CompareRequest<'differs'>['with']): Promise<void>;
+  onDisputed(request: CompareRequest<'disputed'>['with']): Promise<void>;
   onReseed(request: CompareRequest<'reseed'>['with']): Promise<void>;
 }
 
@@ -79,12 +83,15 @@ const applyMsMax = scaledDeadline(4_000);
 const ackHoldMs = 50;
 const ackPauseMs = 100;
 const ackAttempts = 20;
+/** A switchover pauses commits anyway, and must be possible on a primary that is overloaded. */
+const urgentAckHoldMs = scaledDeadline(500);
 
 interface Comparison {
   readonly id: string;
   readonly isBackground: boolean;
   readonly isPolling: boolean;
   readonly isYielding: boolean;
+  readonly isUrgent: boolean;
   readonly session: CompareSession;
 }
 
@@ -153,6 +160,11 @@ export class Comparer {
       case 'differs':
         await this.#parts.onDiffers(request.with);
         return {};
+      case 'disputed':
+        await this.#parts.onDisputed(request.with);
+        return {};
+      case 'prepare':
+        return await this.#parts.prepare(request.with);
       case 'flush':
         this.#parts.onFlush();
         return {};
@@ -214,10 +226,11 @@ export class Comparer {
   }
 
   /** An operator's comparison preempts a background one. */
-  #isFreeFor(isBackground: boolean): boolean {
+  #isFreeFor(isBackground: boolean, isUrgent: boolean): boolean {
     const current = this.#current;
     if (current === null || (current.isBackground && !isBackground)) return true;
-    return current.isYielding && this.#parts.clock.monotonicMs() - this.#unusedSinceMs >= yieldMs;
+    const isUnused = this.#parts.clock.monotonicMs() - this.#unusedSinceMs >= yieldMs;
+    return current.isYielding && (isUrgent || isUnused);
   }
 
   async #begin(
@@ -227,6 +240,7 @@ export class Comparer {
       method,
       isPolling = false,
       isYielding = false,
+      isUrgent = false,
     }: CompareRequest<'begin'>['with'],
   ): Promise<CompareAnswers['begin']> {
     // Version 0.1.0 names no method.
@@ -234,13 +248,13 @@ export class Comparer {
       throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
     }
     const role = this.#role();
-    if (this.#current?.id !== id && !this.#isFreeFor(isBackground)) {
+    if (this.#current?.id !== id && !this.#isFreeFor(isBackground, isUrgent)) {
       throw new CompareError('busy', `${this.#parts.node} is being compared by somebody else`);
     }
     this.#end();
     const { clock, connect, feed } = this.#parts;
     const session = new CompareSession(connect, clock);
-    this.#current = { id, isBackground, isPolling, isYielding, session };
+    this.#current = { id, isBackground, isPolling, isYielding, isUrgent, session };
     this.#unusedSinceMs = Infinity;
     try {
       await session.open(isPolling);
@@ -251,7 +265,9 @@ export class Comparer {
         role,
         method,
         revision: compareRevision,
+        serverUuid: session.serverUuid,
         ticket: isBackground ? undefined : this.#parts.ticket(),
+        kept: this.#parts.kept(),
       };
     } catch (thrown) {
       // Another comparison may have taken its place meanwhile.
@@ -331,8 +347,9 @@ export class Comparer {
       throw new CompareError('moment', `${this.#parts.node} is no longer the primary`);
     }
     const release = intake.holdAcks();
-    const stopTimer = after(clock, ackHoldMs, release);
-    const endsMs = clock.monotonicMs() + ackHoldMs;
+    const holdMs = this.#current?.isUrgent ? urgentAckHoldMs : ackHoldMs;
+    const stopTimer = after(clock, holdMs, release);
+    const endsMs = clock.monotonicMs() + holdMs;
     try {
       while (clock.monotonicMs() < endsMs) {
         const executed = await session.executed();
@@ -399,7 +416,8 @@ export class Comparer {
 
   #role(): 'primary' | 'replica' {
     const role = this.#parts.role();
-    if (role === 'primary' || role === 'replica') return role;
+    if (role === 'replica') return role;
+    if (hasPrimaryData(role)) return 'primary';
     throw new CompareError('moment', `the MySQL server of ${this.#parts.node} is ${role}`);
   }
 

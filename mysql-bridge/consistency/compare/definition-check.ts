@@ -37,6 +37,8 @@ interface DivergedDefinition {
   /** The digests of all nodes. */
   readonly texts: string;
   readonly doubt: string | null;
+  /** Those on any node. */
+  readonly dependencies: NamedObject['dependencies'];
   readonly seenAt: readonly number[];
 }
 
@@ -87,9 +89,10 @@ async function withoutChanged(
   if (repeated.size === 0) return repeated;
   const all = [...repeated.values()];
   const after = Math.min(...all.flatMap(({ seenAt }) => seenAt));
-  const named = ({ object }: DivergedDefinition): NamedObject => ({
+  const named = ({ object, dependencies }: DivergedDefinition): NamedObject => ({
     kind: object.kind,
     name: nameOf(object),
+    dependencies,
   });
   const isChanged = await views.withRetries(() => changedSince(views, after, all.map(named)));
   return new Map([...repeated].filter(([, one]) => !isChanged(named(one))));
@@ -155,7 +158,8 @@ function divergedDefinitions(
   }));
   const diverged = new Map<string, DivergedDefinition>();
   for (const [id, object] of objects) {
-    const { texts, doubt } = matchDefinitions(known.map(({ digests }) => digests.get(id)));
+    const all = known.map(({ digests }) => digests.get(id));
+    const { texts, doubt } = matchDefinitions(all);
     const each = known.map(({ node }, at) => ({ node, text: texts[at] ?? '' }));
     const verdict = views.classify(each);
     if (verdict.kind === 'equal' && each[0]?.text !== 'unread') continue;
@@ -163,11 +167,18 @@ function divergedDefinitions(
       object,
       verdict,
       doubt,
+      dependencies: dependenciesOnAny(all.filter((one) => one !== undefined)),
       texts: JSON.stringify(each),
       seenAt: [views.index],
     });
   }
   return diverged;
+}
+
+function dependenciesOnAny(digests: readonly ObjectDigest[]): NamedObject['dependencies'] {
+  if (digests.some(({ dependencies }) => dependencies === undefined)) return undefined;
+  const all = digests.flatMap(({ dependencies = [] }) => dependencies);
+  return [...new Map(all.map((one) => [nameKey(one), one])).values()];
 }
 
 function findings(facts: {
@@ -179,7 +190,7 @@ function findings(facts: {
   const { answers, objects, diverged, confirmed } = facts;
   const differences: CheckDifference[] = [];
   const notCompared: NotCompared[] = [];
-  for (const [id, { object, verdict, texts, doubt, seenAt }] of diverged) {
+  for (const [id, { object, verdict, texts, doubt, dependencies, seenAt }] of diverged) {
     const name = nameOf(object);
     if (texts.includes('"unread"')) {
       const reason = reasonOf(answers, id) ?? 'its definition could not be read';
@@ -200,6 +211,7 @@ function findings(facts: {
         verdict: verdict.kind,
         odd: verdict.odd,
         seenAt: indexes,
+        ...(dependencies && { dependencies }),
       });
     }
   }

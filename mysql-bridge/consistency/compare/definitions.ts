@@ -8,13 +8,15 @@ import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
 import { MySqlServerError } from '../../server/errors.ts';
 import { listAccounts } from './account-list.ts';
-import type { ObjectDigest } from './compare-protocol.ts';
+import type { ListedObject, ObjectDigest } from './compare-protocol.ts';
 import type { AccountMentions } from './core/account-mentions.ts';
 import { canonicalDefinition, withUtf8mb3 } from './core/canonical-definition.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
 import type { CanonicalDigests } from './core/match-definitions.ts';
 import { allMentions, type Mentions } from './core/mentions.ts';
 import type { WantedName } from './core/wanted-names.ts';
+import { readDependencies } from './dependencies.ts';
+import { readExactValues } from './exact-values.ts';
 import { listObjects } from './object-list.ts';
 import { readTableDetails, type TableDetail } from './table-details.ts';
 import type { SqlAsk } from './table-shape.ts';
@@ -26,16 +28,21 @@ export const definitionSettingsSql = `SET SESSION sql_mode = '', time_zone = '+0
 /**
  * A digest of each definition on a server as it is now; accounts too if everything is wanted. The
  * session must have run `definitionSettingsSql`. `matchDefinitions` compares the digests.
+ * `isThorough` adds the exact values and the dependencies, and needs a temporary table.
  */
 export async function readDefinitions(
   ask: SqlAsk,
   wanted: readonly WantedName[],
   mentions: Mentions = allMentions,
+  { isThorough } = { isThorough: false },
 ): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
   const mysqlVersion = textOf((await ask('SELECT VERSION() AS version'))[0], 'version');
   for (const object of await listObjects(ask, wanted, mentions)) {
-    const found = await digestOf(object.kind, mysqlVersion, () => readDefinition(ask, object));
+    const found = await digestOf(object.kind, mysqlVersion, async () => {
+      const definition = await readDefinition(ask, object);
+      return isThorough ? await withAllDetails(ask, object, definition) : definition;
+    });
     if (found !== null) digests.push({ ...object, ...found });
   }
   if (wanted.length > 0 || !mentions.hasAccounts) return digests;
@@ -46,6 +53,18 @@ interface Definition {
   /** The results of its `SHOW` statements. */
   readonly shown: readonly string[];
   readonly details: readonly TableDetail[];
+  readonly exactValues?: readonly string[];
+  readonly dependencies?: ObjectDigest['dependencies'];
+}
+
+async function withAllDetails(
+  ask: SqlAsk,
+  object: ListedObject,
+  definition: Definition,
+): Promise<Definition> {
+  const [text = ''] = definition.shown;
+  const exactValues = object.kind === 'table' ? await readExactValues(ask, object, text) : [];
+  return { ...definition, exactValues, dependencies: await readDependencies(ask, object, text) };
 }
 
 async function readDefinition(
@@ -98,12 +117,14 @@ async function digestOf(
   kind: ObjectKind,
   mysqlVersion: string,
   read: () => Promise<Definition>,
-): Promise<Pick<ObjectDigest, 'canonical' | 'digest' | 'reason'> | null> {
+): Promise<Pick<ObjectDigest, 'canonical' | 'dependencies' | 'digest' | 'reason'> | null> {
   try {
-    const { shown, details } = await read();
+    const { shown, details, exactValues, dependencies } = await read();
+    const exact = exactValues?.length ? sha256(JSON.stringify(exactValues)) : exactValues && '';
     return {
       digest: sha256(JSON.stringify([...shown, ...details.map(({ text }) => text)])),
-      canonical: { ...canonicalDigests(kind, { shown, details }), mysqlVersion },
+      canonical: { ...canonicalDigests(kind, { shown, details }), exact, mysqlVersion },
+      dependencies,
     };
   } catch (thrown) {
     const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;

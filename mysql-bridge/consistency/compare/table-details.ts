@@ -1,6 +1,7 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isTableSql, type TableName } from '../../formats/sql/table-sql.ts';
 import { textOf } from '../../server/control/server-facts.ts';
+import { memberCount } from './exact-values.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 export interface TableDetail {
@@ -62,7 +63,7 @@ function isShownWhole(shown: string, column: string): boolean {
  * `member_value` becomes the member with that number. MySQL 8 returns only the numbers.
  */
 function membersSql({ schema, name }: TableName, column: string, type: string): string {
-  const count = type.match(/'(?:[^']|'')*'/g)?.length ?? 0;
+  const count = memberCount(type);
   const next = type.startsWith('set') ? '1 << n' : 'n + 1';
   return `
     WITH RECURSIVE members (n, member_value) AS (

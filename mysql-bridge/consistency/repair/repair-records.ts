@@ -16,6 +16,7 @@ export interface RepairRecords {
       readonly disputes: readonly { readonly ruling: Ruling }[];
       readonly differsIn: readonly string[];
       readonly doubt: object | null;
+      readonly ledUpTo: number | null;
     };
     apply(transition: RepairNeeds & { readonly kind: 'repair-changed' }): void;
     save(): Promise<void>;

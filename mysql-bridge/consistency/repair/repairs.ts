@@ -212,7 +212,7 @@ export class Repairs {
     expectReplaceable(present, this.#hasTurn);
     await this.#replay.write('');
     // Data that is merely old, such as that of a new node, is not worth setting aside.
-    if (mark?.isOutdated === true && copy?.movableFrom !== undefined) {
+    if (mark?.isOutdated === true && copy?.movableFrom !== undefined && !this.#wasPrimary) {
       expectDeletable(present, null);
       await copies?.deleteData();
     }
@@ -244,6 +244,10 @@ export class Repairs {
       // An operator may have put back data that was set aside.
       mark = (await server.rebuildMark()) ?? mark;
     }
+  }
+
+  get #wasPrimary(): boolean {
+    return (this.#parts.records?.saved.record.ledUpTo ?? null) !== null;
   }
 
   get #hasTurn(): boolean {
@@ -375,6 +379,7 @@ export class Repairs {
       verifiedIndex: records?.saved.record.verifiedIndex ?? 0,
       firstUnverified: records?.firstUnverified() ?? null,
       hasDisputes: !mayReseed(records?.saved.record.disputes ?? []),
+      wasPrimary: this.#wasPrimary,
       isLogWhole: copies?.isLogWhole() ?? true,
     };
   }

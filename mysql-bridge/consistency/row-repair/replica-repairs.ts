@@ -14,6 +14,9 @@ import {
 
 type Options = Omit<RowRepairOptions, 'replicas' | 'tables'>;
 
+const keptText =
+  'it may hold the only right copy, as a former primary does; choose the data to keep with `binraft repair`';
+
 /** Repairs replicas one at a time: by rows where that is enough, and otherwise by a copy. */
 export class ReplicaRepairs {
   readonly #options: Options;
@@ -30,6 +33,11 @@ export class ReplicaRepairs {
       rebuilds: this.#rebuilds,
       ...(this.#repairs.length > 0 && { repairs: this.#repairs }),
     };
+  }
+
+  /** Leaves a replica as it is. */
+  spare(node: string, refusal: string): void {
+    this.#rebuilds.push({ node, refusal });
   }
 
   /**
@@ -73,10 +81,10 @@ export class ReplicaRepairs {
   }
 }
 
-/** Repairs the followers that differ from the primary and from most nodes. */
+/** Repairs the followers that differ from the primary and from most nodes, but not the `kept`. */
 export async function repairOutvoted(
   differences: readonly CheckDifference[],
-  options: Omit<Options, 'primary' | 'serverCount'>,
+  options: Omit<Options, 'primary' | 'serverCount'> & { readonly kept: ReadonlySet<string> },
 ): Promise<ReplicaRepairs['report']> {
   const repairs = new ReplicaRepairs({ ...options, serverCount: options.nodes.length });
   const outvoted = differences.filter(({ verdict }) => verdict === 'followers-odd');
@@ -94,7 +102,9 @@ export async function repairOutvoted(
       own.some(({ index }) => index?.isComputed)
         ? node.ask('differs', { add: names, remove: [], isUnexplained: true })
         : rebuild(node, names);
-    if (own.length > 0) await repairs.repair(node.id, own, requestCopy);
+    if (own.length === 0) continue;
+    if (options.kept.has(node.id)) repairs.spare(node.id, keptText);
+    else await repairs.repair(node.id, own, requestCopy);
   }
   return repairs.report;
 }

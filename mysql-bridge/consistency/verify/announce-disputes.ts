@@ -1,3 +1,4 @@
+import type { CheckReport } from '../compare/check-report.ts';
 import { type ComparedNode, faultOf } from '../compare/compare-protocol.ts';
 import { mayReseed } from '../repair/core/verdict.ts';
 import type { Round } from './round.ts';
@@ -9,17 +10,21 @@ import type { Dispute } from './verification-status.ts';
  */
 export async function announceDisputes(
   disputes: readonly Dispute[],
-  replicas: readonly ComparedNode[],
+  compared: { readonly report: CheckReport; readonly replicas: readonly ComparedNode[] },
   { peers, recheck }: Pick<Round, 'peers' | 'recheck'>,
 ): Promise<void> {
   const isDecided = mayReseed(disputes);
-  const requests = replicas.map(async (replica) => {
+  const { differences, notCompared } = compared.report;
+  const requests = compared.replicas.map(async (replica) => {
     const own = disputes.filter(({ odd }) => odd.includes(replica.id)).map(({ name }) => name);
     const known = peers.find(({ id }) => id === replica.id)?.reported?.verification?.differsIn;
-    // A recheck has compared all objects that the replica knew of.
-    const compared = recheck === null ? [] : (known ?? []);
+    const isEqual = (name: string): boolean =>
+      notCompared.every((one) => one.name !== name) &&
+      !differences.some((one) => one.name === name && one.odd.includes(replica.id));
+    // A recheck has tried all objects that the replica knew of.
+    const equal = recheck === null ? [] : (known ?? []).filter(isEqual);
     const add = isDecided ? own : [];
-    const remove = [...compared, ...own].filter((name) => !add.includes(name));
+    const remove = [...equal, ...own].filter((name) => !add.includes(name));
     if (add.length + remove.length > 0) await faultOf(replica.ask('differs', { add, remove }));
   });
   await Promise.all(requests);

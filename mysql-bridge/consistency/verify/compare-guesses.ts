@@ -18,6 +18,7 @@ interface Options {
   readonly self: string;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  readonly isUrgent: () => boolean;
 }
 
 type ViewOptions = ConstructorParameters<typeof ComparedViews>[0];
@@ -33,7 +34,8 @@ export async function areGuessesRight(pending: PendingTable, options: Options): 
     ...options,
     isBackground: true,
     isPrimaryRight: true,
-    pacer: Pacer.withShare(() => rowShare, options),
+    isYielding: true,
+    pacer: Pacer.withShare(() => (options.isUrgent() ? 1 : rowShare), options),
     // Replicas guess at the same moment, and must not keep getting in each other's way.
     giveWayMs: 1100 + (crc32(Buffer.from(options.self)) % 900),
   };

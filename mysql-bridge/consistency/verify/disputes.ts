@@ -1,9 +1,15 @@
 import { type CheckDifference, type CheckReport, detailOf } from '../compare/check-report.ts';
-import { mayReseed, ruleOn } from '../repair/core/verdict.ts';
+import { type DifferenceEvidence, mayReseed, type Ruling, ruleOn } from '../repair/core/verdict.ts';
+import { mayHaveChanged, objectOf } from './changed-objects.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
-import { canHaveCaused, mayLookDifferent } from './statement-causes.ts';
+import { canHaveCaused, isTouched } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
-import type { Dispute, VerificationFinding, VerifiedPeer } from './verification-status.ts';
+import type {
+  Dispute,
+  OpenObject,
+  VerificationFinding,
+  VerifiedPeer,
+} from './verification-status.ts';
 
 // The primary's list of differences for which it has requested no reseed.
 
@@ -25,9 +31,10 @@ export function gatherDisputes(
     // A statement that explains a difference is still unverified, and is verified again. But
     // verification has moved on if another dispute forbade the reseed.
     const isStillUnverified = mayReseed(theirs);
-    for (const { name, detail, odd, ruling } of theirs) {
+    for (const dispute of theirs) {
+      const { name, ruling } = dispute;
       if (all.has(name) || (ruling === 'explained' && isStillUnverified)) continue;
-      all.set(name, { name, detail, odd: odd.includes(self) ? [id] : odd, ruling: 'tied' });
+      all.set(name, takenOver(dispute, id, self));
     }
   }
   const staying = peers
@@ -36,6 +43,26 @@ export function gatherDisputes(
   return [...all.values()]
     .map((dispute) => ({ ...dispute, odd: dispute.odd.filter((id) => staying.includes(id)) }))
     .filter(({ odd }) => odd.length > 0);
+}
+
+/** A change of the primary decides nothing, unless the former one doubted its own data. */
+function takenOver(dispute: Dispute, former: string, self: string): Dispute {
+  const { name, detail, odd, ruling, isInDoubt } = dispute;
+  const isAgainstSelf = odd.includes(self);
+  const isContested = (isAgainstSelf || ruling === 'contested') && isInDoubt !== true;
+  const others = isAgainstSelf ? [former] : odd;
+  return { name, detail, odd: others, ruling: isContested ? 'contested' : 'tied' };
+}
+
+/** Adds the findings of a check. They forbid repairs until verification has ruled on them. */
+export function withNewDisputes(
+  known: readonly Dispute[],
+  found: readonly Omit<Dispute, 'ruling'>[],
+): readonly Dispute[] {
+  const added = found
+    .filter(({ name }) => known.every((dispute) => dispute.name !== name))
+    .map(({ name, detail, odd }): Dispute => ({ name, detail, odd, ruling: 'tied', isNew: true }));
+  return [...known, ...added].slice(0, disputesMax);
 }
 
 export interface ComparedRound {
@@ -47,6 +74,11 @@ export interface ComparedRound {
   readonly later: readonly StatementRun[];
   /** The careful retries of every member that has a server. */
   readonly retried: ReadonlyMap<string, RetriedRows | null>;
+  readonly formerPrimary?: (
+    difference: CheckDifference,
+    earlier: Ruling | undefined,
+  ) => DifferenceEvidence['formerPrimary'];
+  readonly isPrimaryInDoubt?: boolean;
 }
 
 /** The list after a comparison. The disputes that forbid a reseed come first. */
@@ -59,22 +91,28 @@ export function updateDisputes(
   const unsettled = new Set([...differences, ...notCompared].map(({ name }) => name));
   const absentOf = (odd: readonly string[]): string[] => odd.filter((id) => !nodes.includes(id));
   // Definitions are read as they are now, so a later statement can make them look different.
-  const certain = differences.filter(({ name }) => !mayLookDifferent(later, name));
+  const certain = differences.filter((one) => !mayHaveChanged(later, objectOf(one)));
   const found = certain.map((difference): Dispute => {
     const { name, odd } = difference;
     const earlier = known.find((dispute) => dispute.name === name);
+    const ruled = earlier?.isNew ? undefined : earlier;
+    const retriedBy = nodes.filter((id) => retried.get(id)?.tables?.includes(name));
     const ruling = ruleOn({
       odd,
       primary: report.primary ?? '',
       comparedCount: nodes.length,
       serverCount: retried.size,
       isFromStatement: statements !== null && canHaveCaused(statements, difference),
-      retriedBy: nodes.filter((id) => retried.get(id)?.tables?.includes(name)),
+      formerPrimary: round.formerPrimary?.(difference, ruled?.ruling),
+      retriedBy,
       isPrimaryIntact: difference.index?.isPrimaryIntact === true,
-      earlier: earlier?.ruling,
+      earlier: ruled?.ruling,
     });
     const allOdd = new Set([...odd, ...absentOf(earlier?.odd ?? [])]);
-    return { name, detail: detailOf(difference), odd: [...allOdd], ruling };
+    const hasOtherCause = retriedBy.length > 0 || isTouched(statements ? [statements] : [], name);
+    const isInDoubt = (ruled ? ruled.isInDoubt : round.isPrimaryInDoubt) && !hasOtherCause;
+    const detail = detailOf(difference);
+    return { name, detail, odd: [...allOdd], ruling, ...(isInDoubt && { isInDoubt }) };
   });
   const kept = known
     .filter(({ name }) => found.every((dispute) => dispute.name !== name))
@@ -102,6 +140,17 @@ export function supportsRepair(disputes: readonly Dispute[], round: ComparedRoun
   return (
     mayReseed(disputes) && mayReseed(updateDisputes(disputes, { ...round, report, later: [] }))
   );
+}
+
+/** A primary that doubts its own data gives way to the majority, so those disputes are left out. */
+export function disputedObjects(disputes: readonly Dispute[]): readonly OpenObject[] {
+  return disputes
+    .filter(({ ruling, isInDoubt }) => !(isInDoubt && ruling === 'contested'))
+    .map(({ name, odd }) => ({
+      name,
+      reason: `it differs between the primary and ${odd.join(', ')}`,
+      isLasting: true,
+    }));
 }
 
 export function disputeFindings(disputes: readonly Dispute[]): readonly VerificationFinding[] {

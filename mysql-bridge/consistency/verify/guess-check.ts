@@ -7,6 +7,7 @@ import type { ZoneQuestion } from '../../replication/replay/settings/index-looku
 import type { ComparedNode } from '../compare/compare-protocol.ts';
 import { askEntryZone } from '../compare/entry-zones.ts';
 import { CompareError } from '../repair/compare-error.ts';
+import { hasPrimaryData } from '../repair/core/primary-roles.ts';
 import { areGuessesRight } from './compare-guesses.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import {
@@ -28,6 +29,7 @@ export interface GuessCheckParts extends VerificationParts {
 
 const restMsMin = 2000;
 const restMsMax = 600_000;
+const urgentRestMs = 50;
 /** A comparison is followed by a pause this many times as long. */
 const restFactor = 9;
 /** The names must fit into a node's status. */
@@ -42,6 +44,8 @@ export class GuessCheck {
   #waiting = new PendingGuesses();
   #current: readonly PendingTable[] = [];
   #running: Promise<void> | null = null;
+  #urgentUntilMs = Number.NEGATIVE_INFINITY;
+  #rest = new AbortController();
 
   constructor(parts: GuessCheckParts) {
     this.#parts = parts;
@@ -78,6 +82,16 @@ export class GuessCheck {
       await save();
   }
 
+  /** A switchover waits, so there are no pauses for this long. */
+  hurry(forMs: number): void {
+    if (!this.#isUrgent) this.#rest.abort();
+    this.#urgentUntilMs = this.#parts.clock.monotonicMs() + forMs;
+  }
+
+  get #isUrgent(): boolean {
+    return this.#parts.clock.monotonicMs() < this.#urgentUntilMs;
+  }
+
   /** See `AskPrimary`. */
   async askPrimary(index: number, question: ZoneQuestion): Promise<string | null> {
     const { clock, nodes, raft, signal } = this.#parts;
@@ -90,9 +104,11 @@ export class GuessCheck {
     const { clock, logger, saved, signal } = this.#parts;
     let restMs = restMsMin;
     do {
-      await clock.delay(restMs, { signal }).catch(() => undefined);
+      this.#rest = new AbortController();
+      const rest = { signal: AbortSignal.any([signal, this.#rest.signal]) };
+      await clock.delay(this.#isUrgent ? urgentRestMs : restMs, rest).catch(() => undefined);
       const begunMs = clock.monotonicMs();
-      await this.#compare().catch((thrown: unknown) => {
+      await this.#compareUnderOneLeader().catch((thrown: unknown) => {
         endOnAssertion(thrown);
         if (!signal.aborted && !(thrown instanceof CompareError))
           logger.warn('verification-failed', { reason: messageOf(thrown) });
@@ -102,8 +118,26 @@ export class GuessCheck {
     this.#running = null;
   }
 
-  async #compare(): Promise<void> {
-    const { clock, escalate, logger, raft, signal } = this.#parts;
+  /** The nodes are chosen by their roles, so the comparison cannot go on under another leader. */
+  async #compareUnderOneLeader(): Promise<void> {
+    const { raft, signal } = this.#parts;
+    const { term } = raft.status;
+    const ended = new AbortController();
+    const unsubscribe = raft.onChange((status) => {
+      if (status.term !== term) ended.abort();
+    });
+    try {
+      await this.#compare(AbortSignal.any([signal, ended.signal]));
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      if (!ended.signal.aborted) throw thrown;
+    } finally {
+      unsubscribe();
+    }
+  }
+
+  async #compare(signal: AbortSignal): Promise<void> {
+    const { clock, escalate, logger, raft } = this.#parts;
     signal.throwIfAborted();
     const nodes = await this.#comparedNodes();
     if (nodes === null) return;
@@ -113,7 +147,13 @@ export class GuessCheck {
     }
     for (const pending of this.#current) {
       const { table, first, last } = pending;
-      const options = { nodes, self: raft.status.id, clock, signal };
+      const options = {
+        nodes,
+        self: raft.status.id,
+        clock,
+        signal,
+        isUrgent: () => this.#isUrgent,
+      };
       // A single server has nothing to be compared with.
       if (nodes.length > 1 && !(await areGuessesRight(pending, options))) {
         logger.warn('replayed-rows-differ', { table: nameOf(table), first, last });
@@ -128,10 +168,11 @@ export class GuessCheck {
   async #comparedNodes(): Promise<readonly ComparedNode[] | null> {
     const { bridge, nodes, raft, signal } = this.#parts;
     const { replicationStop, takeOverMs } = bridge.status;
-    const isServing = ['replica', 'primary'].includes(bridge.state.kind);
+    const isServing = bridge.state.kind === 'replica' || hasPrimaryData(bridge.state.kind);
     if (!isServing || replicationStop !== null || takeOverMs > takeOverMsMax) return null;
-    const peers = await this.#parts.peers();
-    const primary = peers.find(({ reported }) => reported?.role === 'primary');
+    const { leaderId } = raft.status;
+    const peers = await this.#parts.peers(this.#isUrgent && leaderId ? [leaderId] : undefined);
+    const primary = peers.find(({ reported }) => hasPrimaryData(reported?.role));
     const { guessed = [], retried = null } = primary?.reported?.verification ?? {};
     if (primary !== undefined && guessed.length === 0 && retried === null)
       return nodes(signal).filter(({ id }) => id === primary.id || id === raft.status.id);

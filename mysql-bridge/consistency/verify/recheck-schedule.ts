@@ -1,10 +1,11 @@
 import type { CheckReport } from '../compare/check-report.ts';
 import { allMentions, noMentions } from '../compare/core/mentions.ts';
 import type { StatementScope } from '../compare/core/statement-scope.ts';
-import type { Doubt } from './core/doubts.ts';
-import type { RetriedRows } from './core/retried-rows.ts';
+import { type Doubt, settlesDoubts } from './core/doubts.ts';
+import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import { mentionsOf } from './statement-causes.ts';
-import type { Dispute, VerificationFinding } from './verification-status.ts';
+import type { VerificationRecord } from './verification-record.ts';
+import type { Dispute, VerificationFinding, VerifiedPeer } from './verification-status.ts';
 
 /** The tables may be large, so the pause is a multiple of the time that the last recheck took. */
 const restFactorAfterChange = 4;
@@ -23,22 +24,64 @@ export interface Recheck {
   readonly situation: string;
 }
 
+/** `replicas` are those that can be compared. */
+export function recheckOf(
+  self: string,
+  record: VerificationRecord,
+  replicas: readonly VerifiedPeer[],
+): Recheck {
+  const { disputes } = record;
+  const all = [
+    { id: self, state: record },
+    ...replicas.map(({ id, reported }) => ({ id, state: reported?.verification })),
+  ];
+  const retried = all.map(({ id, state }) => [id, state?.retried ?? null] as const);
+  const doubts = all.flatMap(({ id, state }) => (state?.doubt ? [[id, state.doubt] as const] : []));
+  const differing = replicas.flatMap(({ reported }) => reported?.verification?.differsIn ?? []);
+  const situation = JSON.stringify([retried, doubts, disputes.map(({ name }) => name), differing]);
+  return {
+    disputes,
+    differing,
+    retried: joinRetriedRows(retried.map(([, rows]) => rows)),
+    doubts: new Map(doubts),
+    situation,
+  };
+}
+
+export function isEmptyRecheck({ disputes, differing, retried, doubts }: Recheck): boolean {
+  return disputes.length + differing.length + doubts.size === 0 && retried === null;
+}
+
+/** The doubts that end because these servers are equal. */
+export function settledDoubts(
+  recheck: Recheck | null,
+  servers: { readonly equal: readonly string[]; readonly serverCount: number },
+): Recheck['doubts'] | null {
+  return recheck && settlesDoubts({ ...servers, doubts: recheck.doubts }) ? recheck.doubts : null;
+}
+
 /** Says when disputed objects, and the tables of careful retries, are compared. */
 export class RecheckSchedule {
-  #last = { situation: '', endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  #last = {
+    situation: '',
+    begunMs: Number.NEGATIVE_INFINITY,
+    endedMs: Number.NEGATIVE_INFINITY,
+    tookMs: 0,
+  };
+  #hastenedMs = Number.NEGATIVE_INFINITY;
 
-  isDue({ disputes, differing, retried, doubts, situation }: Recheck, nowMs: number): boolean {
-    if (disputes.length + differing.length === 0 && retried === null && doubts.size === 0)
-      return false;
-    const { endedMs, tookMs } = this.#last;
-    if (situation !== this.#last.situation)
+  isDue(recheck: Recheck, nowMs: number): boolean {
+    if (isEmptyRecheck(recheck)) return false;
+    const { begunMs, endedMs, tookMs } = this.#last;
+    if (this.#hastenedMs > begunMs) return true;
+    if (recheck.situation !== this.#last.situation)
       return nowMs - endedMs >= tookMs * restFactorAfterChange;
     return nowMs - endedMs >= Math.max(restMsMin, tookMs * restFactor);
   }
 
-  /** The next recheck is due at once. */
-  hasten(): void {
-    this.#last = { ...this.#last, endedMs: Number.NEGATIVE_INFINITY };
+  /** The next recheck is due at once. One that has begun may have read the data too early. */
+  hasten(nowMs: number): void {
+    this.#hastenedMs = nowMs;
   }
 
   /** A recheck that a replica has missed is followed by the shorter pause. */
@@ -47,7 +90,12 @@ export class RecheckSchedule {
     run: { readonly begunMs: number; readonly endedMs: number; readonly hadAllReplicas: boolean },
   ): void {
     const { begunMs, endedMs, hadAllReplicas } = run;
-    this.#last = { situation: hadAllReplicas ? situation : '', endedMs, tookMs: endedMs - begunMs };
+    this.#last = {
+      situation: hadAllReplicas ? situation : '',
+      begunMs,
+      endedMs,
+      tookMs: endedMs - begunMs,
+    };
   }
 }
 

@@ -1,6 +1,8 @@
+import type { CheckReport } from '../compare/check-report.ts';
 import type { Recheck } from './recheck-schedule.ts';
 import type { StatementRun } from './statement-log.ts';
 import type { VerifiedPeer } from './verification-status.ts';
+import { hasStatements } from './verified-state.ts';
 
 // Which replicas take part in a round of verification.
 
@@ -15,6 +17,9 @@ export interface RoundMembers {
 /** One comparison of the primary with the replicas that are ready for it. */
 export interface Round extends RoundMembers {
   readonly upTo: number;
+  /** The statements of the log, and those of the postponed objects that are due. */
+  readonly runs: readonly StatementRun[];
+  /** All of `runs`, merged. */
   readonly statements: StatementRun | null;
   readonly recheck: Recheck | null;
   /** All other servers, as they were when the round was planned. */
@@ -38,8 +43,9 @@ export function chooseMembers(
   const { verifiedIndex: own, firstUnverified, owed } = primary;
   const ready = peers.filter(mayBeCompared).flatMap(({ id, reported }) => {
     if (reported?.verification === undefined) return [];
-    const { unverifiedStatements, verifiedIndex } = reported.verification;
-    const first = firstUnverified ?? (unverifiedStatements > 0 ? verifiedIndex + 1 : null);
+    const { verifiedIndex } = reported.verification;
+    const first =
+      firstUnverified ?? (hasStatements(reported.verification) ? verifiedIndex + 1 : null);
     if (first === null && !owed.has(id)) return [{ id, from: Infinity }];
     // A replica that is still busy with a long ALTER TABLE must not hold up the others. One that
     // lacks only rows takes part, because under load it is always a few entries behind.
@@ -61,6 +67,26 @@ export function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string
     if (reported.mysqlVersion !== mysqlVersion) return `${id} runs MySQL ${reported.mysqlVersion}`;
   }
   return null;
+}
+
+/** While repairs pause, a difference leaves its object unverified. */
+export function withoutVerdicts(report: CheckReport, pausedBecause: string): CheckReport {
+  const open = report.differences.map(({ name, odd }) => ({
+    name,
+    node: null,
+    reason: `it differs on ${odd.join(', ')}, and is not repaired while ${pausedBecause}`,
+  }));
+  return { ...report, differences: [], notCompared: [...report.notCompared, ...open] };
+}
+
+/** The lowest index up to which a running replica is verified; null if all are up to date. */
+export function slowestIndexOf(peers: readonly VerifiedPeer[]): number | null {
+  const indexes = peers.flatMap(({ reported }) =>
+    reported?.role === 'replica' && hasStatements(reported.verification)
+      ? (reported.verification?.verifiedIndex ?? [])
+      : [],
+  );
+  return indexes.length === 0 ? null : Math.min(...indexes);
 }
 
 export function mayBeCompared({ reported }: VerifiedPeer): boolean {

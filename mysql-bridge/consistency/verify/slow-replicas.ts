@@ -1,6 +1,7 @@
 import type { ComparePhase } from '../compare/late-replicas.ts';
 import { mayBeCompared } from './round.ts';
 import type { VerifiedPeer } from './verification-status.ts';
+import { hasStatements } from './verified-state.ts';
 
 /** The pause before a replica is tried again doubles with each round that has left it out. */
 const pauseMsMin = 5000;
@@ -23,6 +24,13 @@ export class SlowReplicas {
       return { id, reported: reported && isPaused ? { ...reported, isCurrent: false } : reported };
     });
     return paused.some(mayBeCompared) ? paused : peers;
+  }
+
+  /** Whether a replica that is not slow has statements to be verified. */
+  delaysOthers(peers: readonly VerifiedPeer[]): boolean {
+    return peers
+      .filter(mayBeCompared)
+      .some(({ id, reported }) => !this.has(id) && hasStatements(reported?.verification));
   }
 
   mayLeaveOut(id: string, phase: ComparePhase, areOthersWaiting: boolean): boolean {

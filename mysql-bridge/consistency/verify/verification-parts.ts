@@ -15,20 +15,20 @@ import type { VerifiedPeer } from './verification-status.ts';
 
 /** The dependencies of verification on the rest of the node. */
 export interface VerificationParts extends CheckReporting {
-  readonly raft: Pick<Raft, 'status'> & ReadableLog;
+  readonly raft: Pick<Raft, 'onChange' | 'status'> & ReadableLog;
   readonly ledger: Pick<
     TransactionLedger,
     'caughtUpTo' | 'committed' | 'ledgerIndex' | 'onEntries'
   >;
-  readonly bridge: Pick<Bridge, 'onState' | 'repairs' | 'state' | 'status'>;
+  readonly bridge: Pick<Bridge, 'onState' | 'repairs' | 'replica' | 'state' | 'status'>;
   readonly copies: Pick<CopySource, 'forbidReplay' | 'origin'>;
   /** A new connection to this node's server. */
   readonly connect: () => SqlConnection;
   readonly mysqlVersion: string;
   readonly saved: VerificationState;
   readonly rebuilds: RebuildHistory;
-  /** Polls all other members that have a server. */
-  readonly peers: () => Promise<readonly VerifiedPeer[]>;
+  /** Polls all other members that have a server. With `awaited`, the rest get only a moment. */
+  readonly peers: (awaited?: readonly string[]) => Promise<readonly VerifiedPeer[]>;
   /** The same members, as repairs see them. */
   readonly otherServers: () => Promise<readonly RepairPeer[]>;
   /** All members that have a server, this one included, for one comparison. */

@@ -3,7 +3,7 @@ import type { PendingReseed } from '../repair/core/repair-types.ts';
 import { type Doubt, nextDoubt } from './core/doubts.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import type { GuessedTable } from './pending-guesses.ts';
-import type { Dispute } from './verification-status.ts';
+import type { Dispute, LogStretch, OpenObject } from './verification-status.ts';
 
 // What a node knows about its own data, and every way in which that changes. Pure.
 
@@ -12,6 +12,13 @@ export interface VerificationRecord {
   readonly verifiedIndex: number;
   /** Some objects are verified only up to here, so this is where a restart must begin. */
   readonly postponedAfter: number | null;
+  /** On a replica, what the primary has left open. */
+  readonly open: readonly OpenObject[];
+  /** On the primary: a replica is verified only up to here, and may be the next primary. */
+  readonly replicasAfter: number | null;
+  /** Beyond any log index while this server is the primary. */
+  readonly ledUpTo: number | null;
+  readonly inherited: LogStretch | null;
   readonly retried: RetriedRows | null;
   readonly guessed: readonly GuessedTable[];
   readonly doubt: Doubt | null;
@@ -24,6 +31,10 @@ export interface VerificationRecord {
 export const emptyRecord: VerificationRecord = {
   verifiedIndex: 0,
   postponedAfter: null,
+  open: [],
+  replicasAfter: null,
+  ledUpTo: null,
+  inherited: null,
   retried: null,
   guessed: [],
   doubt: null,
@@ -35,7 +46,14 @@ export const emptyRecord: VerificationRecord = {
 
 export type Transition =
   | { readonly kind: 'verified'; readonly upTo: number }
-  | { readonly kind: 'postponed'; readonly after: number | null }
+  | {
+      readonly kind: 'postponed';
+      readonly after: number | null;
+      readonly open?: readonly OpenObject[];
+    }
+  | { readonly kind: 'replicas-polled'; readonly after: number | null }
+  /** What the former primary has left open is verified again, and so is a copy of such data. */
+  | { readonly kind: 'fell-back'; readonly to: number }
   /** An operator's check, which began at `upTo`, has found all data equal. */
   | { readonly kind: 'all-verified'; readonly upTo: number }
   | { readonly kind: 'retried'; readonly rows: RetriedRows }
@@ -57,11 +75,18 @@ export type Transition =
   /** `originIndex` is that of the copy from which the data began. */
   | { readonly kind: 'server-started'; readonly appliedIndex: number; readonly originIndex: number }
   | { readonly kind: 'data-replaced' }
+  /** The server is about to become writable. `unverified` is what has no verdict yet. */
+  | { readonly kind: 'taking-over'; readonly unverified: LogStretch | null }
   | { readonly kind: 'promoted' }
-  | { readonly kind: 'demoted' };
+  /** The server has executed nothing after `lastIndex` as the primary. */
+  | { readonly kind: 'demoted'; readonly lastIndex: number }
+  | { readonly kind: 'successor-verified' }
+  | { readonly kind: 'inheritance-verified' };
 
 /** The names are part of the node's status. */
 const namesMax = 100;
+const stillLeading = Number.MAX_SAFE_INTEGER;
+const nothingOpen = { postponedAfter: null, open: [], replicasAfter: null } as const;
 
 export function nextRecord(record: VerificationRecord, transition: Transition): VerificationRecord {
   return { ...record, ...changeOf(record, transition) };
@@ -72,15 +97,24 @@ export function wholeIndexOf({ verifiedIndex, postponedAfter }: VerificationReco
   return Math.min(verifiedIndex, postponedAfter ?? Infinity);
 }
 
+/** Where verification resumes once this server has stopped, or is no longer the primary. */
+export function resumeIndexOf(record: VerificationRecord): number {
+  return Math.min(wholeIndexOf(record), record.replicasAfter ?? Infinity);
+}
+
 function changeOf(record: VerificationRecord, transition: Transition): Partial<VerificationRecord> {
-  const { verifiedIndex, retried, doubt, differsIn, disputes } = record;
+  const { verifiedIndex, retried, doubt, differsIn, disputes, ledUpTo } = record;
   switch (transition.kind) {
     case 'verified':
       return { verifiedIndex: Math.max(verifiedIndex, transition.upTo) };
     case 'postponed':
-      return { postponedAfter: transition.after };
+      return { postponedAfter: transition.after, open: transition.open ?? [] };
+    case 'replicas-polled':
+      return { replicasAfter: transition.after };
+    case 'fell-back':
+      return { ...nothingOpen, verifiedIndex: Math.min(wholeIndexOf(record), transition.to) };
     case 'all-verified':
-      return { verifiedIndex: transition.upTo, postponedAfter: null };
+      return { ...nothingOpen, verifiedIndex: transition.upTo };
     case 'retried':
       return { retried: joinRetriedRows([retried, transition.rows]) };
     case 'guesses-changed':
@@ -113,13 +147,31 @@ function changeOf(record: VerificationRecord, transition: Transition): Partial<V
     }
     case 'data-replaced':
       // A doubt stays, because the new data may come from a copy of the old.
-      return { disputes: [], differsIn: [] };
+      return { disputes: [], differsIn: [], ledUpTo: null };
+    case 'taking-over':
+      return {
+        ledUpTo: stillLeading,
+        inherited: joinStretches(record.inherited, transition.unverified),
+      };
     case 'promoted':
       return { differsIn: [] };
     case 'demoted':
-      // The next primary takes up the objects that this one has postponed.
-      return { verifiedIndex: wholeIndexOf(record), postponedAfter: null };
+      // The next primary compares this server in all that it may not have verified itself.
+      return {
+        ...nothingOpen,
+        verifiedIndex: resumeIndexOf(record),
+        ledUpTo: ledUpTo === null ? null : Math.min(ledUpTo, transition.lastIndex),
+      };
+    case 'successor-verified':
+      return { ledUpTo: null };
+    case 'inheritance-verified':
+      return { inherited: null };
     default:
       return assertNever(transition);
   }
+}
+
+function joinStretches(one: LogStretch | null, other: LogStretch | null): LogStretch | null {
+  if (one === null || other === null) return one ?? other;
+  return { after: Math.min(one.after, other.after), upTo: Math.max(one.upTo, other.upTo) };
 }

@@ -4,9 +4,9 @@ import { rulings } from '../repair/core/verdict.ts';
 import {
   emptyRecord,
   nextRecord,
+  resumeIndexOf,
   type Transition,
   type VerificationRecord,
-  wholeIndexOf,
 } from './verification-record.ts';
 
 const stateSchema = z.object({
@@ -29,6 +29,8 @@ const stateSchema = z.object({
         detail: z.string(),
         odd: z.array(z.string()),
         ruling: z.enum(rulings),
+        isNew: z.boolean().optional(),
+        isInDoubt: z.boolean().optional(),
       }),
     )
     .default([]),
@@ -50,6 +52,9 @@ const stateSchema = z.object({
     )
     .default([]),
   doubt: z.object({ id: z.number(), reason: z.string() }).nullable().default(null),
+  // Version 0.7.0 ignores the fields below.
+  ledUpTo: z.number().nullable().default(null),
+  inherited: z.object({ after: z.number(), upTo: z.number() }).nullable().default(null),
 });
 
 /** The state of verification and repair that a node keeps on disk across restarts. */
@@ -90,8 +95,8 @@ export class VerificationState {
   /** The present values are durable when it settles. */
   save(): Promise<void> {
     const saved = this.#saving.then(async () => {
-      const { postponedAfter: _, ...stored } = this.#record;
-      const fields = { version: 1, ...stored, verifiedIndex: wholeIndexOf(this.#record) };
+      const { postponedAfter: _, open: _open, replicasAfter: _after, ...stored } = this.#record;
+      const fields = { version: 1, ...stored, verifiedIndex: resumeIndexOf(this.#record) };
       const text = `${JSON.stringify(fields)}\n`;
       if (text !== this.#saved) await this.#file.replace(text);
       this.#saved = text;

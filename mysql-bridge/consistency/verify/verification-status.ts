@@ -14,18 +14,37 @@ export interface Dispute {
   /** The replicas that differ from the primary. */
   readonly odd: readonly string[];
   readonly ruling: Ruling;
+  /** A check has found it, and verification has yet to compare it and rule on it. */
+  readonly isNew?: boolean | undefined;
+  /** The primary's own data was in doubt, and no statement or retry can be the cause. */
+  readonly isInDoubt?: boolean | undefined;
+}
+
+/** An object that statements have touched, and that is not found equal yet. */
+export interface OpenObject {
+  readonly name: string;
+  readonly reason: string;
+  /** Further comparisons are not likely to end that. */
+  readonly isLasting: boolean;
+}
+
+/** The log entries after one index, up to another. */
+export interface LogStretch {
+  readonly after: number;
+  readonly upTo: number;
 }
 
 /** How far a node's data is known to equal the primary's. Part of `GET /status`. */
 export interface VerificationStatus {
-  /** Every DDL and account statement up to this log index was verified on this node. */
+  /** The DDL and account statements up to here are verified on this node, except for `open`. */
   readonly verifiedIndex: number;
+  /** The later statements. Each object of `open` counts as one more. */
   readonly unverifiedStatements: number;
   /** For how long the oldest of them has been waiting. */
   readonly unverifiedSeconds: number;
   /** Null unless this node waits to be reseeded. */
   readonly reseed: PendingReseed | null;
-  /** On the primary, why nothing can be verified now; otherwise null. */
+  /** On the primary, why a difference could not be repaired now; otherwise null. */
   readonly pausedBecause: string | null;
   /** On the primary, the progress of a long comparison. Version 0.2.0 and earlier omit it. */
   readonly progress?: CheckProgress | null;
@@ -40,6 +59,12 @@ export interface VerificationStatus {
   readonly doubt?: Doubt | null;
   /** The objects in which this replica is known to differ. Version 0.3.0 and earlier omit it. */
   readonly differsIn?: readonly string[];
+  /** The first few. Version 0.7.0 and earlier omit this and the fields below. */
+  readonly open?: readonly OpenObject[];
+  /** It was the primary up to this log index, and its successor may have other results. */
+  readonly ledUpTo?: number | null;
+  /** It became the primary with these entries unverified, and not all servers are compared yet. */
+  readonly inherited?: LogStretch | null;
 }
 
 export interface VerificationFinding {

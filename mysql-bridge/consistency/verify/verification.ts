@@ -1,50 +1,53 @@
-import { after } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
+import { withinDeadline } from '../../../base/within-deadline.ts';
+import { logIndex } from '../../../raft/core/types.ts';
 import type { TableName } from '../../formats/sql/table-sql.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
 import type { CheckTicket, CompareAnswers, CompareRequest } from '../compare/compare-protocol.ts';
 import { CompareError } from '../repair/compare-error.ts';
+import { hasPrimaryData } from '../repair/core/primary-roles.ts';
 import { mayReseed } from '../repair/core/verdict.ts';
-import { changedObjects } from './changed-objects.ts';
+import { mayHaveChanged } from './changed-objects.ts';
 import { retriedRowsOf } from './core/retried-rows.ts';
+import { withNewDisputes } from './disputes.ts';
 import { GuessCheck } from './guess-check.ts';
+import { HandOverCheck, urgencyMs } from './hand-over-check.ts';
 import { OwnDifferences } from './own-differences.ts';
 import { RedoFlusher } from './redo-flusher.ts';
 import { StatementLog } from './statement-log.ts';
+import { TakeOvers } from './take-overs.ts';
 import type { VerificationParts } from './verification-parts.ts';
 import { type Transition, wholeIndexOf } from './verification-record.ts';
 import type { VerificationState } from './verification-state.ts';
 import type { VerificationFinding, VerificationStatus } from './verification-status.ts';
+import { hasPassed } from './verified-state.ts';
 import { Verifier } from './verifier.ts';
 
 /** Progress that a crash loses is only verified again. */
 const saveMs = 10_000;
-/** In these states the server still has the data of a primary, and may become writable again. */
-const primaryStates: readonly RoleState['kind'][] = [
-  'primary',
-  'quiescing',
-  'handing-over',
-  'resuming',
-];
+/** How long the request `prepare` waits for the applier. */
+const applyMs = 500;
 
 /** Runs this node's side of verifying DDL and account statements, as a primary or as a replica. */
 export class Verification {
   readonly differences: OwnDifferences;
   readonly guesses: GuessCheck;
+  readonly handOver: HandOverCheck;
   readonly #check: RepeatedCheck;
   readonly #parts: VerificationParts;
   readonly #saved: VerificationState;
   readonly #statements: StatementLog;
   readonly #flusher: RedoFlusher;
-  /** Callers of `verifyNow` that still wait. */
-  readonly #urgent = new Set<() => void>();
+  readonly #takeOvers: TakeOvers;
   readonly #closing = new AbortController();
   #primary: { verifier: Verifier | null; readonly stop: AbortController } | null = null;
   /** The reason for a doubt that waits until an operator has decided a difference. */
   #pendingDoubt: string | null = null;
+  /** The primary that has last verified this replica. */
+  #verifiedBy: string | null = null;
   #state: RoleState['kind'] = 'undecided';
   #stateSinceMs = 0;
   /** The log index of the snapshot that the data began from. */
@@ -60,6 +63,13 @@ export class Verification {
     this.#statements = new StatementLog({ log: parts.raft, clock: parts.clock }, 0);
     this.differences = new OwnDifferences(parts);
     this.#flusher = new RedoFlusher(parts);
+    this.handOver = new HandOverCheck(parts, () => this.status);
+    this.#takeOvers = new TakeOvers(parts, {
+      status: () => this.status,
+      isOwing: (index) =>
+        this.#primary !== null && (this.#primary.verifier?.isOwing(index) ?? true),
+      apply: (transition) => this.#apply(transition),
+    });
     this.guesses = new GuessCheck({
       ...parts,
       save: () => this.#save(),
@@ -71,10 +81,13 @@ export class Verification {
   get status(): VerificationStatus {
     const nowMs = this.#parts.clock.monotonicMs();
     const verifier = this.#primary?.verifier;
-    const runs = [...(verifier?.postponed ?? []), ...this.#statements.runs];
+    const { runs, index } = this.#statements;
+    const open = verifier?.openOn() ?? this.#saved.record.open;
+    // Entries that are not read yet may be statements.
+    const unread = Number(index < this.#parts.ledger.ledgerIndex);
     return {
       verifiedIndex: this.#saved.record.verifiedIndex,
-      unverifiedStatements: runs.reduce((sum, { count }) => sum + count, 0),
+      unverifiedStatements: runs.reduce((sum, { count }) => sum + count, unread + open.length),
       unverifiedSeconds: Math.floor((nowMs - (runs[0]?.seenMs ?? nowMs)) / 1000),
       reseed: this.#saved.record.reseed,
       pausedBecause: verifier?.pausedBecause ?? null,
@@ -85,6 +98,9 @@ export class Verification {
       guessed: this.#saved.record.guessed,
       doubt: this.#saved.record.doubt,
       differsIn: this.#saved.record.differsIn,
+      open,
+      ledUpTo: this.#primary === null ? this.#saved.record.ledUpTo : null,
+      inherited: this.#saved.record.inherited,
     };
   }
 
@@ -108,6 +124,7 @@ export class Verification {
   async open(): Promise<void> {
     const { bridge, ledger, raft } = this.#parts;
     await this.#saved.load(raft.status.lastIndex);
+    this.#saved.apply({ kind: 'demoted', lastIndex: raft.status.lastIndex });
     this.#statements.beginAfter(this.#saved.record.verifiedIndex);
     ledger.onEntries((entries) => {
       const before = this.#statements.runs.at(-1);
@@ -134,15 +151,30 @@ export class Verification {
     if (this.#isOpen) await this.#save();
   }
 
-  /** Before a planned transfer: verifies without pauses, and waits for that at most this long. */
-  async verifyNow(msMax: number): Promise<void> {
-    if (this.#state !== 'primary') return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const stopTimer = after(this.#parts.clock, msMax, resolve);
-    this.#urgent.add(resolve);
-    await promise;
-    this.#urgent.delete(resolve);
-    stopTimer();
+  /** See the request `prepare`. Rejects with CompareError. */
+  async prepare({ index }: CompareRequest<'prepare'>['with']): Promise<CompareAnswers['prepare']> {
+    const { bridge, clock, ledger, raft } = this.#parts;
+    const { replica } = bridge;
+    if (replica === null)
+      throw new CompareError('moment', `${raft.status.id} is not a replica now`);
+    const { signal } = this.#closing;
+    const logged = ledger.caughtUpTo(logIndex(index), { signal }).catch(endOnAssertion);
+    await withinDeadline(logged, applyMs, clock);
+    const isApplied =
+      ledger.ledgerIndex >= index &&
+      (await replica.admin.waitForApplied(ledger.committed.toString(), applyMs).catch(() => false));
+    const verification = this.status;
+    // The statements come first, because a node takes part in one comparison at a time.
+    if (hasPassed(verification, index)) this.guesses.hurry(urgencyMs);
+    return { isApplied, verification };
+  }
+
+  /** See the request `disputed`. */
+  async disputed(request: CompareRequest<'disputed'>['with']): Promise<void> {
+    const disputes = withNewDisputes(this.#saved.record.disputes, request.disputes);
+    this.#apply({ kind: 'disputes-ruled', disputes });
+    this.recheck();
+    await this.#save();
   }
 
   /**
@@ -173,7 +205,7 @@ export class Verification {
     await ledger.caughtUpTo(raft.status.commitIndex, { signal });
     await this.#statements.readUpTo(ledger.ledgerIndex, signal);
     const runs = this.#statements.runsAfter(request.after);
-    return { objects: changedObjects(runs, request.objects) };
+    return { objects: request.objects.filter((object) => mayHaveChanged(runs, object)) };
   }
 
   async #recordDoubt(): Promise<void> {
@@ -207,11 +239,14 @@ export class Verification {
 
   /** The primary has found this server equal to its own. Rejects with CompareError. */
   verified(request: CompareRequest<'verified'>['with']): void {
-    const { primary, after: from, upTo, retriedUpTo = 0, doubtId, hasDisputes } = request;
+    const { primary, after: from, upTo, retriedUpTo = 0, doubtId, hasDisputes, open } = request;
     this.#expectReplicaOf(primary);
+    this.#leaveFormerPrimary();
     if (from > this.#saved.record.verifiedIndex) {
       throw new CompareError('moment', `the data of ${this.#parts.raft.status.id} is new`);
     }
+    this.#verifiedBy = primary;
+    this.#apply({ kind: 'postponed', after: open?.after ?? null, open: open?.objects ?? [] });
     this.#apply({ kind: 'verified', upTo });
     this.#apply({ kind: 'found-equal', retriedUpTo, doubtId });
     if (hasDisputes === true) this.#apply({ kind: 'disputes-passed-on' });
@@ -253,8 +288,29 @@ export class Verification {
     throw new CompareError('moment', `${id} is not a replica of ${primary} now`);
   }
 
+  /** Only the primary that has left objects open knows them, so the next one begins before them. */
+  #leaveFormerPrimary(): void {
+    const { id, leaderId } = this.#parts.raft.status;
+    if ([null, id, this.#verifiedBy].includes(leaderId) || this.#verifiedBy === null) return;
+    this.#verifiedBy = null;
+    this.#apply({ kind: 'fell-back', to: Infinity });
+  }
+
+  /** The mark of a primary is written before its first statement can commit. */
+  #takeOver(): void {
+    const isUnverified = this.status.unverifiedStatements > 0;
+    this.#verifiedBy = null;
+    this.#apply({ kind: 'fell-back', to: Infinity });
+    const stretch = {
+      after: this.#saved.record.verifiedIndex,
+      upTo: this.#parts.ledger.ledgerIndex,
+    };
+    this.#apply({ kind: 'taking-over', unverified: isUnverified ? stretch : null });
+    void this.#save();
+  }
+
   #onState(state: RoleState['kind']): void {
-    const { bridge, copies } = this.#parts;
+    const { bridge, copies, raft } = this.#parts;
     const before = this.#state;
     this.#state = state;
     this.#stateSinceMs = this.#parts.clock.wallMs();
@@ -268,22 +324,28 @@ export class Verification {
       this.#apply({ kind: 'server-started', appliedIndex, originIndex: this.#originIndex });
       this.#savedMs = Number.NEGATIVE_INFINITY;
     }
-    if (before === 'rebuilding' && state === 'undecided') this.#apply({ kind: 'data-replaced' });
-    if (primaryStates.includes(state)) {
+    if (before === 'rebuilding' && state === 'undecided') {
+      this.#apply({ kind: 'data-replaced' });
+      this.#takeOvers.copied();
+    }
+    this.#takeOvers.rest();
+    if (state === 'taking-over') this.#takeOver();
+    else if (hasPrimaryData(state)) {
       this.#apply({ kind: 'promoted' });
       this.#primary ??= { verifier: null, stop: new AbortController() };
     } else {
       this.#primary?.stop.abort(new Error('this node is no longer the primary'));
       this.#primary = null;
       this.#flusher.disconnect();
-      this.#apply({ kind: 'demoted' });
+      if (before === 'taking-over' || hasPrimaryData(before))
+        this.#apply({ kind: 'demoted', lastIndex: raft.status.lastIndex });
       void this.#recordDoubt();
     }
   }
 
   #hasWork(): boolean {
     const isBehind = this.#statements.index < this.#parts.ledger.ledgerIndex;
-    return isBehind || this.#statements.runs.length > 0 || this.#urgent.size > 0;
+    return isBehind || this.#statements.runs.length > 0 || this.handOver.successor !== null;
   }
 
   async #attempt(): Promise<void> {
@@ -304,6 +366,7 @@ export class Verification {
     const { bridge, clock, ledger, raft } = this.#parts;
     if (raft.status.isRemoved) return;
     await this.differences.poll();
+    this.#leaveFormerPrimary();
     if (this.#pendingDoubt !== null) await this.#recordDoubt();
     const committed = Math.min(ledger.ledgerIndex, raft.status.commitIndex);
     await this.#statements.readUpTo(committed, this.#closing.signal);
@@ -312,13 +375,16 @@ export class Verification {
       const next = this.#statements.runs[0]?.first ?? this.#statements.index + 1;
       this.#apply({ kind: 'verified', upTo: Math.min(next - 1, bridge.status.appliedIndex) });
     }
-    if (clock.monotonicMs() - this.#savedMs >= saveMs) await this.#save();
+    const hasChanged = this.handOver.successor === null && (await this.#takeOvers.poll());
+    if (hasChanged || clock.monotonicMs() - this.#savedMs >= saveMs) await this.#save();
     const primary = this.#primary;
-    if (primary === null || this.#state !== 'primary') return;
+    const { successor } = this.handOver;
+    if (primary === null || (this.#state !== 'primary' && successor === null)) return;
     primary.verifier ??= new Verifier(this.#parts, this.#statements);
-    const urgent = [...this.#urgent];
-    const isMoreToDo = await primary.verifier.poll(urgent.length > 0, primary.stop.signal);
-    if (!isMoreToDo) for (const resolve of urgent) resolve();
+    const [oldest] = this.#statements.runs;
+    await primary.verifier.poll(successor, primary.stop.signal);
+    // After a crash, a statement that counts as unverified can keep this server from a repair.
+    if (this.#statements.runs[0] !== oldest) this.#savedMs = Number.NEGATIVE_INFINITY;
   }
 
   #apply(transition: Transition): void {

@@ -1,5 +1,10 @@
 import { logIndex } from '../../../raft/core/types.ts';
-import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
+import {
+  type CheckProgress,
+  type CheckReport,
+  isBrokenOff,
+  outcomeOf,
+} from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
 import { faultOf } from '../compare/compare-protocol.ts';
 import { isEmptyMentions, joinMentions } from '../compare/core/mentions.ts';
@@ -9,42 +14,50 @@ import { Pacer } from '../compare/pacer.ts';
 import type { ReplayBarrier } from '../repair/core/repair-types.ts';
 import { mayReseed } from '../repair/core/verdict.ts';
 import { announceDisputes } from './announce-disputes.ts';
-import { type Doubt, settlesDoubts } from './core/doubts.ts';
-import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
-import { disputeFindings, gatherDisputes, supportsRepair, updateDisputes } from './disputes.ts';
+import { joinRetriedRows } from './core/retried-rows.ts';
+import {
+  type ComparedRound,
+  disputedObjects,
+  disputeFindings,
+  gatherDisputes,
+  supportsRepair,
+  updateDisputes,
+} from './disputes.ts';
+import { formerPrimaryOn } from './former-primary.ts';
 import { retriesAndGuesses } from './guess-check.ts';
 import { PostponedObjects } from './postponed-objects.ts';
 import {
-  type Recheck,
+  isEmptyRecheck,
   RecheckSchedule,
   recheckFindings,
+  recheckOf,
   recheckScope,
+  settledDoubts,
 } from './recheck-schedule.ts';
 import { ReseedRequests } from './reseed-requests.ts';
-import { chooseMembers, mayBeCompared, pauseReason, type Round } from './round.ts';
+import {
+  chooseMembers,
+  mayBeCompared,
+  pauseReason,
+  type Round,
+  slowestIndexOf,
+  withoutVerdicts,
+} from './round.ts';
+import { RoundSchedule } from './round-schedule.ts';
 import { SlowReplicas } from './slow-replicas.ts';
 import { computedColumns, coverTest, isTouched } from './statement-causes.ts';
 import { mergeRuns, StatementLog, type StatementRun } from './statement-log.ts';
 import type { VerificationParts } from './verification-parts.ts';
 import type { VerificationState } from './verification-state.ts';
-import type { VerificationFinding, VerifiedPeer } from './verification-status.ts';
+import type { OpenObject, VerificationFinding, VerifiedPeer } from './verification-status.ts';
 
-/** Statements are verified once none has come for this long, or the oldest has waited too long. */
-const quietMs = 500;
-const batchMsMax = 10_000;
-/** How often replicas are asked while statements wait, and while none do. */
-const busyPollMs = 1000;
-const idlePollMs = 5000;
-/** A new primary first serves the clients that are reconnecting. */
-const firstRestMs = 1000;
-/** A round is followed by a pause this many times as long, up to a maximum. */
-const restFactor = 4;
-const restMsMax = 30_000;
 /** The part of the time in which rows are read. */
 const rowShare = 0.5;
 /** This many statements are a backlog, which is compared as `binraft check` would do it. */
 const backlogMin = 20;
 const namesShownMax = 5;
+/** The list is part of each node's status. */
+const openMax = 20;
 /** The progress of a shorter comparison is not shown. */
 const briefMsMax = 2000;
 
@@ -64,14 +77,17 @@ export class Verifier {
   readonly #rechecks = new RecheckSchedule();
   readonly #slow = new SlowReplicas();
   readonly #reseeds: ReseedRequests;
-  #polledMs = Number.NEGATIVE_INFINITY;
-  #restUntilMs: number;
+  readonly #schedule: RoundSchedule;
   #askingMs = 0;
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
   #rowsReadUpTo: number;
   #pausedBecause: string | null = null;
   #comparing: { readonly progress: CheckProgress; readonly begunMs: number } | null = null;
+  /** What the last recheck could neither confirm nor repair. */
   #findings: readonly VerificationFinding[] = [];
+  /** The replica for which a switchover waits. */
+  #successor: string | null = null;
+  #answering: readonly string[] | undefined;
 
   constructor(parts: VerificationParts, statements: StatementLog, rowsReadUpTo = 0) {
     const { saved } = parts;
@@ -80,11 +96,11 @@ export class Verifier {
     this.#saved = saved;
     this.#rowsReadUpTo = rowsReadUpTo;
     this.#statements = statements;
-    this.#restUntilMs = parts.clock.monotonicMs() + firstRestMs;
+    this.#schedule = new RoundSchedule(parts.clock.monotonicMs());
     // Others may have been verified against the former primary further than this node was.
-    if (statements.runs.length > 0)
-      for (const { id, kind } of parts.raft.status.peers)
-        if (kind !== 'witness') this.#owed.set(id, saved.record.verifiedIndex);
+    const { inherited, verifiedIndex } = saved.record;
+    if (statements.runs.length > 0 || inherited !== null)
+      this.#owe(this.#replicaIds, Math.min(verifiedIndex, inherited?.after ?? Infinity));
   }
 
   get pausedBecause(): string | null {
@@ -97,35 +113,49 @@ export class Verifier {
   }
 
   get findings(): readonly VerificationFinding[] {
-    return [...disputeFindings(this.#saved.record.disputes), ...this.#findings].slice(
-      0,
-      namesShownMax,
-    );
+    const disputed = disputeFindings(this.#saved.record.disputes);
+    const postponed = this.#postponed.findings(this.#parts.clock.monotonicMs());
+    return [...disputed, ...this.#findings, ...postponed].slice(0, namesShownMax);
   }
 
-  get postponed(): readonly StatementRun[] {
-    return this.#postponed.runs;
+  /** The objects that are not found equal on this replica, or without one, on some replica. */
+  openOn(replica?: string): readonly OpenObject[] {
+    const { disputes } = this.#saved.record;
+    const own = disputes.filter(({ odd }) => replica === undefined || odd.includes(replica));
+    return [...disputedObjects(own), ...this.#postponed.open].slice(0, openMax);
+  }
+
+  /** Whether a replica has yet to be compared from before this log index. */
+  isOwing(index: number): boolean {
+    return this.#replicaIds.some((id) => (this.#owed.get(id) ?? index) < index);
+  }
+
+  get #replicaIds(): readonly string[] {
+    return this.#parts.raft.status.peers.flatMap(({ id, kind }) => (kind === 'witness' ? [] : id));
   }
 
   recheck(): void {
-    this.#rechecks.hasten();
-    this.#polledMs = Number.NEGATIVE_INFINITY;
+    this.#rechecks.hasten(this.#parts.clock.monotonicMs());
+    this.#schedule.hasten();
   }
 
   /**
-   * Called several times a second; `isUrgent` skips all pauses. Returns whether another poll could
-   * verify more of the statements known so far. The signal aborts when this node stops being the
-   * primary.
+   * Called several times a second. While a switchover waits for a `successor`, there are no pauses.
+   * The signal aborts when this node stops being the primary.
    */
-  async poll(isUrgent: boolean, signal: AbortSignal): Promise<boolean> {
+  async poll(successor: string | null, signal: AbortSignal): Promise<void> {
     const { clock, mysqlVersion, raft } = this.#parts;
-    if (!isUrgent && !this.#isDue()) return true;
+    this.#successor = successor;
     const begunMs = clock.monotonicMs();
-    const known = this.#statements.runs.at(-1)?.last ?? 0;
-    this.#polledMs = begunMs;
+    const work = { runs: this.#statements.runs, isOwing: this.#owed.size > 0 };
+    if (successor === null && !this.#schedule.isDue(work, begunMs)) return;
+    this.#schedule.polled(begunMs);
     this.#askingMs = 0;
+    if (successor !== null) this.#slow.verified(successor);
     const peers = this.#slow.withPauses(await this.#askPeers(), begunMs);
     signal.throwIfAborted();
+    if (peers.some(({ reported }) => reported !== null))
+      this.#saved.apply({ kind: 'replicas-polled', after: slowestIndexOf(peers) });
     const disputes = gatherDisputes(this.#saved.record.disputes, raft.status.id, peers);
     this.#saved.apply({ kind: 'disputes-ruled', disputes });
     // A single server has nothing to be compared with.
@@ -134,54 +164,47 @@ export class Verifier {
       this.#saved.apply({ kind: 'found-equal', retriedUpTo: Infinity });
     }
     this.#pausedBecause = pauseReason(peers, mysqlVersion);
-    if (this.#pausedBecause !== null || !peers.some(mayBeCompared)) return false;
+    if (!peers.some(mayBeCompared)) return;
     const round = await this.#plan(peers, signal);
-    if (round === null) return this.#saved.record.verifiedIndex < known;
+    if (round === null) return;
     const hasSlow = (): boolean => round.replicas.some((id) => this.#slow.has(id));
     const hadSlow = hasSlow();
     await this.#run(round);
     const nowMs = clock.monotonicMs();
     const workedMs = nowMs - begunMs - this.#askingMs;
     // A slow replica has pauses of its own, which the others do not share.
-    if (!hadSlow && !hasSlow())
-      this.#restUntilMs = nowMs + Math.min(restMsMax, workedMs * restFactor);
-    return (
-      this.#saved.record.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id))
-    );
+    if (!hadSlow && !hasSlow()) this.#schedule.rest(workedMs, nowMs);
   }
 
   /** The wait for a silent node does not load the servers, so no pause follows it. */
   async #askPeers(): Promise<readonly VerifiedPeer[]> {
     const { clock, peers } = this.#parts;
     const begunMs = clock.monotonicMs();
-    const answers = await peers();
+    const answers = await peers(this.#successor === null ? undefined : this.#answering);
+    this.#answering = answers.flatMap(({ id, reported }) => (reported === null ? [] : id));
     this.#askingMs += clock.monotonicMs() - begunMs;
     return answers;
-  }
-
-  #isDue(): boolean {
-    const nowMs = this.#parts.clock.monotonicMs();
-    const [oldest, newest] = [this.#statements.runs.at(0), this.#statements.runs.at(-1)];
-    const sinceMs = nowMs - this.#polledMs;
-    if (nowMs < this.#restUntilMs) return false;
-    if (oldest === undefined || newest === undefined) {
-      return sinceMs >= (this.#owed.size > 0 ? 2 * busyPollMs : idlePollMs);
-    }
-    if (sinceMs < busyPollMs) return false;
-    return nowMs - newest.seenMs >= quietMs || nowMs - oldest.seenMs >= batchMsMax;
   }
 
   /** Null when no replica both needs a round and is ready for one. */
   async #plan(peers: readonly VerifiedPeer[], signal: AbortSignal): Promise<Round | null> {
     const { bridge, clock, raft } = this.#parts;
     const own = this.#saved.record.verifiedIndex;
-    const recheck = this.#recheckOf(peers);
-    const isRecheckDue = this.#rechecks.isDue(recheck, clock.monotonicMs());
-    if (isRecheckDue)
-      this.#owe(
-        peers.filter(mayBeCompared).map(({ id }) => id),
-        own,
-      );
+    const nowMs = this.#successor === null ? clock.monotonicMs() : Infinity;
+    const ready = peers.filter(mayBeCompared);
+    const recheck = recheckOf(raft.status.id, this.#saved.record, ready);
+    if (isEmptyRecheck(recheck)) this.#findings = [];
+    const isRecheckDue = this.#rechecks.isDue(
+      recheck,
+      recheck.retried ? nowMs : clock.monotonicMs(),
+    );
+    // A replica may have missed the round that settled its open objects.
+    const isOutdated = ({ id, reported }: VerifiedPeer): boolean =>
+      Boolean(reported?.verification?.open?.length) && this.openOn(id).length === 0;
+    this.#owe(
+      ready.filter((peer) => isRecheckDue || isOutdated(peer)).map(({ id }) => id),
+      own,
+    );
     const firstUnverified = this.#statements.runs[0]?.first;
     const members = chooseMembers(peers, { verifiedIndex: own, firstUnverified, owed: this.#owed });
     if (members === null) return null;
@@ -189,45 +212,22 @@ export class Verifier {
     await earlier.readUpTo(own, signal);
     // A statement is in the log a moment before the primary's own server has committed it.
     const upTo = Math.min(this.#statements.index, bridge.status.appliedIndex);
-    const runs = [...earlier.runs, ...this.#statements.runs.filter(({ last }) => last <= upTo)];
-    const statements = mergeRuns([
-      ...this.postponed,
-      ...runs.map((run) => this.#withEscapedRows(run)),
-    ]);
-    const hasRecheck = isRecheckDue || recheck.disputes.some(({ name }) => isTouched(runs, name));
-    return { ...members, upTo, statements, recheck: hasRecheck ? recheck : null, peers, signal };
-  }
-
-  #recheckOf(peers: readonly VerifiedPeer[]): Recheck {
-    const { disputes } = this.#saved.record;
-    const comparable = peers.filter(mayBeCompared);
-    const retried = this.#retriedOf(comparable);
-    const doubts = this.#doubtsOf(comparable);
-    const names = disputes.map(({ name }) => name);
-    const differing = comparable.flatMap(({ reported }) => reported?.verification?.differsIn ?? []);
-    const situation = JSON.stringify([[...retried], [...doubts], names, differing]);
-    return {
-      disputes,
-      differing,
-      retried: joinRetriedRows([...retried.values()]),
-      doubts,
-      situation,
-    };
-  }
-
-  #doubtsOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, Doubt> {
-    const all = [
-      { id: this.#parts.raft.status.id, doubt: this.#saved.record.doubt },
-      ...peers.map(({ id, reported }) => ({ id, doubt: reported?.verification?.doubt })),
+    const logged = [...earlier.runs, ...this.#statements.runs.filter(({ last }) => last <= upTo)];
+    const runs = [
+      ...this.#postponed.dueAt(nowMs),
+      ...logged.map((run) => this.#withEscapedRows(run)),
     ];
-    return new Map(all.flatMap(({ id, doubt }) => (doubt ? [[id, doubt]] : [])));
-  }
-
-  #retriedOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, RetriedRows | null> {
-    const others = peers.map(
-      ({ id, reported }) => [id, reported?.verification?.retried ?? null] as const,
-    );
-    return new Map([[this.#parts.raft.status.id, this.#saved.record.retried], ...others]);
+    const hasRecheck = isRecheckDue || recheck.disputes.some(({ name }) => isTouched(logged, name));
+    const statements = mergeRuns(runs);
+    return {
+      ...members,
+      upTo,
+      runs,
+      statements,
+      recheck: hasRecheck ? recheck : null,
+      peers,
+      signal,
+    };
   }
 
   #withEscapedRows(run: StatementRun): StatementRun {
@@ -264,7 +264,8 @@ export class Verifier {
     // The other replicas are confirmed in the next round.
     if (isRepairDue) return await this.#repair(round, report);
     this.#postpone(round, report);
-    await this.#confirm(round, replicas, disputes.length === 0 && report.outcome === 'equal');
+    const isEqual = disputes.length === 0 && outcomeOf(this.#reseeds.curable(report)) === 'equal';
+    await this.#confirm(round, replicas, isEqual);
   }
 
   /** Null if nothing can be concluded from the comparison. */
@@ -273,6 +274,7 @@ export class Verifier {
     const { statements, replicas, signal } = round;
     const self = raft.status.id;
     const begunMs = clock.monotonicMs();
+    const isUrgent = (): boolean => this.#successor !== null;
     const isBacklog = (): boolean =>
       Math.max(statements?.count ?? 0, this.#statements.runs.length) >= backlogMin;
     const report = await runCheck({
@@ -286,8 +288,9 @@ export class Verifier {
       isBackground: true,
       isBacklog: isBacklog(),
       late: this.#latePolicy(round),
+      isUrgent,
       needsOneOf: round.furthestBehind,
-      pacer: Pacer.withShare(() => (isBacklog() ? 1 : rowShare), { clock, signal }),
+      pacer: Pacer.withShare(() => (isBacklog() || isUrgent() ? 1 : rowShare), { clock, signal }),
       onProgress: (progress) => {
         this.#comparing = { progress, begunMs };
       },
@@ -310,17 +313,17 @@ export class Verifier {
       differences: differences.slice(0, namesShownMax),
       notCompared: notCompared.slice(0, namesShownMax),
     });
-    return isBrokenOff(report) ? null : report;
+    if (isBrokenOff(report)) return null;
+    return this.#pausedBecause === null ? report : withoutVerdicts(report, this.#pausedBecause);
   }
 
   #latePolicy({ peers }: Round): LatePolicy {
-    const hasWork = ({ id, reported }: VerifiedPeer): boolean =>
-      !this.#slow.has(id) && (reported?.verification?.unverifiedStatements ?? 0) > 0;
-    const isAnyBehind = peers.filter(mayBeCompared).some(hasWork);
     return {
       primary: this.#parts.raft.status.id,
-      mayLeaveOut: (id, phase) =>
-        this.#slow.mayLeaveOut(id, phase, isAnyBehind || this.#statements.runs.length > 0),
+      mayLeaveOut: (id, phase) => {
+        const areOthersWaiting = this.#slow.delaysOthers(peers) || this.#statements.runs.length > 0;
+        return id !== this.#successor && this.#slow.mayLeaveOut(id, phase, areOthersWaiting);
+      },
     };
   }
 
@@ -350,18 +353,22 @@ export class Verifier {
     // A replica may have retried a transaction during the comparison.
     const retried = retriesAndGuesses(this.#parts, await this.#askPeers());
     round.signal.throwIfAborted();
-    const evidence = {
+    const { record } = this.#saved;
+    const evidence: ComparedRound = {
       report: this.#reseeds.curable(report),
       covers: coverTest(scope),
       statements: round.statements,
       later: this.#laterThan(round),
       retried,
+      formerPrimary: (difference, earlier) =>
+        formerPrimaryOn(difference, earlier, { ...round, primary: record, compared: report.nodes }),
+      isPrimaryInDoubt: record.doubt !== null,
     };
     const disputes = updateDisputes(this.#saved.record.disputes, evidence);
     this.#saved.apply({ kind: 'disputes-ruled', disputes });
     await this.#saved.save();
     const compared = this.#parts.nodes(round.signal).filter(({ id }) => report.nodes.includes(id));
-    await announceDisputes(disputes, compared, round);
+    await announceDisputes(disputes, { report, replicas: compared }, round);
     round.signal.throwIfAborted();
     return supportsRepair(disputes, evidence);
   }
@@ -386,7 +393,7 @@ export class Verifier {
       });
     if (result === 'needs-copy') return await this.#reseed({ ...round, replicas });
     this.#owe(replicas, round.after);
-    if (result === 'repaired') this.#rechecks.hasten();
+    if (result === 'repaired') this.#rechecks.hasten(this.#parts.clock.monotonicMs());
   }
 
   /** The range of log entries that contains the cause of the disputes. */
@@ -397,7 +404,7 @@ export class Verifier {
     const causes = [
       retried,
       this.#statements.runs[0],
-      ...this.postponed.filter((run) => disputes.some(({ name }) => isTouched([run], name))),
+      ...this.#postponed.runs.filter((run) => disputes.some(({ name }) => isTouched([run], name))),
     ];
     return { first: Math.min(last, ...causes.map((cause) => cause?.first ?? last)), last };
   }
@@ -423,17 +430,16 @@ export class Verifier {
   }
 
   #postpone(round: Round, report: CheckReport): void {
-    const { after, statements, peers } = round;
+    const { after, runs, statements, peers, recheck } = round;
     // A replica that has missed this round may not have been compared for these objects at all.
     const absent = peers.map(({ id }) => id).filter((id) => !report.nodes.includes(id));
     if (this.#postponed.after !== null) this.#owe(absent, this.#postponed.after);
-    const givenUp =
-      statements === null
-        ? []
-        : this.#postponed.update(report, { after, statements }, this.#laterThan(round));
+    const ended = { later: this.#laterThan(round), nowMs: this.#parts.clock.monotonicMs() };
+    if (statements !== null)
+      this.#postponed.update(report, { ...ended, after, statements, resumed: runs });
     this.#saved.apply({ kind: 'postponed', after: this.#postponed.after });
-    const unchecked = round.recheck ? recheckFindings(round.recheck, report) : [];
-    this.#findings = [...this.#reseeds.findings(report), ...givenUp, ...unchecked];
+    if (recheck !== null)
+      this.#findings = [...this.#reseeds.findings(report), ...recheckFindings(recheck, report)];
   }
 
   async #confirm(round: Round, replicas: readonly string[], isEqual: boolean): Promise<void> {
@@ -444,26 +450,25 @@ export class Verifier {
     const isSettled = isEqual && (own === null || replicas.length === peers.length);
     const retriedUpTo = isSettled ? Math.min(upTo, recheck?.retried?.last ?? 0) : 0;
     const request = { primary: raft.status.id, after, upTo, retriedUpTo, hasDisputes: true };
-    const settled = isEqual ? this.#settledDoubts(round, replicas) : null;
+    const servers = { equal: [raft.status.id, ...replicas], serverCount: peers.length + 1 };
+    const settled = isEqual ? settledDoubts(recheck, servers) : null;
+    const unconfirmed = new Set(peers.map(({ id }) => id));
     for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
       const doubtId = settled?.get(replica.id)?.id ?? 0;
-      if ((await faultOf(replica.ask('verified', { ...request, doubtId }))) !== null) continue;
+      const open = { objects: this.openOn(replica.id), after: this.#postponed.after };
+      if ((await faultOf(replica.ask('verified', { ...request, doubtId, open }))) !== null)
+        continue;
       signal.throwIfAborted();
+      unconfirmed.delete(replica.id);
       this.#owed.delete(replica.id);
       this.#slow.verified(replica.id);
       this.#advance(upTo);
     }
+    const behind = slowestIndexOf(peers.filter(({ id }) => unconfirmed.has(id)));
+    this.#saved.apply({ kind: 'replicas-polled', after: behind });
     const doubtId = settled?.get(raft.status.id)?.id;
     this.#saved.apply({ kind: 'found-equal', retriedUpTo, doubtId });
     if (this.#postponed.after !== null) this.#owe(replicas, upTo);
-  }
-
-  /** The doubts that end because these replicas equal the primary. */
-  #settledDoubts({ recheck, peers }: Round, replicas: readonly string[]): Recheck['doubts'] | null {
-    if (recheck === null) return null;
-    const { doubts } = recheck;
-    const equal = [this.#parts.raft.status.id, ...replicas];
-    return settlesDoubts({ equal, doubts, serverCount: peers.length + 1 }) ? doubts : null;
   }
 
   #laterThan({ upTo }: Round): readonly StatementRun[] {

@@ -77,8 +77,10 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRe
       return { path: `/history?after=${encodeURIComponent(request.after ?? '')}` };
     case 'suspects':
       return { path: '/statements' };
-    case 'transfer':
-      return { path: '/transfer', body: { target: request.target, warm: request.isWarmedFirst } };
+    case 'transfer': {
+      const { target, isWarmedFirst: warm, isInsisted: keep } = request;
+      return { path: '/transfer', body: { target, warm, keep } };
+    }
     case 'warm':
       return { path: '/warm', body: { node: request.node }, isRepeatable: true };
     case 'reads':

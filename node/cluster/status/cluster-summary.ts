@@ -13,7 +13,7 @@ import { linkProblems } from './link-problems.ts';
 import { isMajorityApart, membersApart } from './members-apart.ts';
 import { moveText } from './move-status.ts';
 import type { ClusterStatus, NodeStatus, ZoneStatus } from './node-status.ts';
-import { crashNotice, type NodeNotice, pendingStopNotice } from './notices.ts';
+import { crashNotice, type NodeNotice, pendingStopNotice, unverifiedNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
 import { otherHistoryProblem } from './other-history.ts';
 import { type Problem, problemOf, withRemedyForRefusal, worstFirst } from './problems.ts';
@@ -77,6 +77,7 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     ...crashNotice(status, nowMs),
     ...activityNotice(status),
     ...pendingStopNotice(status),
+    ...unverifiedNotice(status),
     ...flowNotice(status),
     ...raftNotices(status),
     ...(status.move ? [{ node: status.node, text: moveText(status.move) }] : []),

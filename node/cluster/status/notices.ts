@@ -1,5 +1,6 @@
 import { spanText } from '../../../base/span-text.ts';
 import { ageOf } from '../../../base/wall-time.ts';
+import { unverifiedText } from '../../../mysql-bridge/consistency/verify/verified-state.ts';
 import type { NodeStatus, PendingStop } from './node-status.ts';
 
 /** Something recent that an operator should know, although the cluster repairs it by itself. */
@@ -23,6 +24,11 @@ export function crashNotice({ node, mysql, clockMs }: NodeStatus, nowMs: number)
   const often = count === 1 ? '' : ` (${count} times since the node started)`;
   const outcome = mysql.health === 'ok' ? ', and was restarted' : '';
   return [{ node, text: `its MySQL failed ${spanText(agoMs)} ago${often}${outcome}: ${reason}` }];
+}
+
+export function unverifiedNotice({ node, verification }: NodeStatus): NodeNotice[] {
+  const text = verification && unverifiedText(verification);
+  return text ? [{ node, text: `not verified yet: ${text}` }] : [];
 }
 
 export function pendingStopText({ reason, secondsLeft }: PendingStop): string {

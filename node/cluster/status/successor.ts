@@ -27,6 +27,8 @@ export function chooseSuccessor(
     readonly target: string | null;
     /** The most time that a server may need before it can be the primary. */
     readonly takeOverMsMax: number;
+    /** The choice among equal followers is not left to Raft. */
+    readonly mustName?: boolean;
   },
 ): Successor {
   const { self, target } = options;
@@ -47,7 +49,8 @@ export function chooseSuccessor(
   const verified = ranked.filter((id) => unverifiedOn(all, id) === fewest);
   const warmest = Math.max(...verified.map((id) => warmthOf(all, id)));
   const best = verified.filter((id) => warmthOf(all, id) >= warmest - warmthNoise);
-  if (target !== null || best.length === assessed.length) return { kind: 'ready', target };
+  const isAnyGood = best.length === assessed.length && options.mustName !== true;
+  if (target !== null || isAnyGood) return { kind: 'ready', target };
   const [soonest] = candidates
     .filter(({ node }) => best.includes(node))
     .toSorted((one, other) => one.takeOverMs - other.takeOverMs);

@@ -43,6 +43,52 @@ export const repairMutations: readonly Mutation[] = [
     ...withFaults('row-lost', 'statement-diverges'),
   },
   {
+    id: 'switchover-unconfirmed',
+    rule: 'G13',
+    breaks: 'A statement that commits after the first verification passes a planned switchover.',
+    edits: [
+      {
+        file: 'node/cluster/transfer.ts',
+        find: 'chosen !== null && !options.isInsisted',
+        replace: 'false',
+      },
+    ],
+    ...withFaults('diverges-in-switchover'),
+  },
+  {
+    id: 'new-primary-always-right',
+    rule: 'G11',
+    breaks: 'A former primary is repaired with the result of a replica that was never verified.',
+    edits: [
+      {
+        file: 'mysql-bridge/consistency/repair/core/verdict.ts',
+        find: "|| evidence.formerPrimary === 'differs'",
+        replace: '',
+      },
+      {
+        file: 'mysql-bridge/consistency/repair/core/verdict.ts',
+        find: "evidence.formerPrimary === 'unheard'",
+        replace: 'false',
+      },
+    ],
+    ...withFaults('diverges-before-crash'),
+  },
+  {
+    id: 'check-outvotes-former-primary',
+    rule: 'G11',
+    breaks: 'A check rebuilds the only server that has executed a statement as the primary.',
+    edits: [
+      {
+        file: 'mysql-bridge/consistency/row-repair/replica-repairs.ts',
+        find: 'options.kept.has(node.id)',
+        replace: 'false',
+      },
+      { file: plan, find: 'if (primary.isDisputing)', replace: 'if (false)' },
+      { file: plan, find: 'if (facts.wasPrimary)', replace: 'if (false)' },
+    ],
+    ...withFaults('diverges-before-crash', 'check-run'),
+  },
+  {
     id: 'discarded-before-the-copy',
     rule: 'G11',
     breaks: 'A server is marked for rebuild before its replacement has arrived.',

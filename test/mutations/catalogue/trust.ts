@@ -53,7 +53,7 @@ export const trustMutations: readonly Mutation[] = [
     id: 'doubt-never-compared',
     rule: 'C10',
     breaks: 'No comparison begins for a doubt, so it never ends.',
-    edits: [{ file: rechecks, find: ' && doubts.size === 0', replace: '' }],
+    edits: [{ file: rechecks, find: ' + doubts.size === 0', replace: ' === 0' }],
     ...withFaults('harmless-set'),
   },
   {

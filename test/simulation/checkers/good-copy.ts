@@ -1,5 +1,6 @@
 import { isUntrusted } from '../../../mysql-bridge/storage/snapshot/core/snapshot-trust.ts';
 import { decodeMemory } from '../../../mysql-bridge/storage/snapshot/snapshot-memory.ts';
+import { type DataFlaws, divergingPrefix } from '../node/data-flaws.ts';
 import type { Machine } from '../node/machine.ts';
 import type { SimCluster } from '../node/sim-cluster.ts';
 import { contentOf } from '../node/sim-copy.ts';
@@ -41,5 +42,14 @@ export function checkGoodCopyRemains(cluster: SimCluster, victim: Machine): void
       engine.tables.some((table) => table.name === name),
     );
     check(isKept || !cluster.refusedTables.has(name), `the last one with the table ${name}`);
+    const isOriginal = ({ flaws }: { readonly flaws: DataFlaws }): boolean =>
+      !flaws.diverged.includes(name);
+    // A damaged server cannot be compared before it is replaced (docs/operating/repair.md).
+    const mustStay =
+      name.startsWith(divergingPrefix) && isOriginal(mysqld) && !mysqld.flaws.isDamaged;
+    check(
+      !mustStay || cluster.hasChosen || remaining.some(isOriginal),
+      `the last one with the primary's result of ${name}`,
+    );
   }
 }

@@ -4,6 +4,10 @@ import type { Simulation } from '../kernel/simulation.ts';
 /** The faults that may give a server data that the log lacks, or stop its replication. */
 export const rebuildCauses: readonly string[] = [
   'data-differs',
+  'diverges-and-keeps-changing',
+  'diverges-before-crash',
+  'diverges-before-stop',
+  'diverges-in-switchover',
   'entry-refused',
   'errant-gtid-everywhere',
   'errant-write',

@@ -31,13 +31,16 @@ export class LastCopyOperator {
   /**
    * A node that dies before it has recorded a reset of its GTIDs applies the log again, and stops
    * at a row that it has. Unless another replica gets past that row, the node asks for a choice.
+   * So does a former primary that stops before its successor is verified.
    */
   #choosePrimaryAfterReset(): void {
     const { isHealed, lastCopy, machines, primary, simulation } = this.#cluster;
-    const isAsked = machines.some(({ node }) =>
-      node?.bridge?.repairs.current.status.waitsFor?.startsWith('it may hold data'),
-    );
-    if (!(isAsked && isHealed && lastCopy.mayBeUnplaceable) || primary === null) return;
+    const isAsked = (words: string): boolean =>
+      machines.some(({ node }) => node?.bridge?.repairs.current.status.waitsFor?.startsWith(words));
+    const isDue =
+      (isAsked('it may hold data') && lastCopy.mayBeUnplaceable) || isAsked('it was the primary');
+    if (!isDue || !isHealed || primary === null) return;
+    this.#cluster.hasChosen = true;
     simulation.log('operator', `binraft repair --keep ${primary.id}`, 'important');
     primary.node?.adminPort?.keep(primary.id).catch((error: unknown) => {
       simulation.log('operator', String(error), 'important');

@@ -1,7 +1,8 @@
 import type { Random } from '../../../base/random.ts';
 import { expectDoubt, isInDoubt } from '../checkers/doubts.ts';
+import { checkPlannedHandOver } from '../checkers/hand-overs.ts';
 import { tables } from '../clients/workloads.ts';
-import { happens } from '../kernel/random-streams.ts';
+import { happens, pickFrom } from '../kernel/random-streams.ts';
 import type { SimStatement } from '../mysql/statements.ts';
 import { divergingPrefix } from './data-flaws.ts';
 import { type FaultTable, strikeOf } from './fault-table.ts';
@@ -17,9 +18,45 @@ interface RepairFaultContext {
 }
 
 const watchUs = 100_000;
+const changeUs = 90_000;
+const changesMax = 160;
 
 const faultsByKind: FaultTable<RepairFaultContext> = {
   'statement-diverges': (context) => void createTable(context, divergingPrefix),
+  /** The statement comes before the switchover, during its preparation, or as clients are held. */
+  'diverges-in-switchover': (context) => {
+    const { cluster, machine, random } = context;
+    const diverge = (): void => void createTable(context, divergingPrefix);
+    cluster.simulation.after(random.below(0, pickFrom(random, [40_000, 1_000_000])), diverge);
+    cluster.simulation.after(20_000, () => void checkPlannedHandOver(cluster, machine));
+  },
+  /** No round of verification gets a verdict on the table before the switchover is asked for. */
+  'diverges-and-keeps-changing': (context) => {
+    const { cluster, machine, asRoot } = context;
+    const { primary, simulation } = cluster;
+    const table = createTable(context, divergingPrefix);
+    for (let step = 1; step <= changesMax && primary !== null; step += 1) {
+      const change = { kind: 'alter-table', table, comment: `step_${step}` } as const;
+      simulation.after(step * changeUs, () => {
+        if (cluster.primary === primary && !cluster.isHealed) asRoot(primary, [change]);
+      });
+    }
+    simulation.after(
+      (changesMax - 20) * changeUs,
+      () => void checkPlannedHandOver(cluster, machine),
+    );
+  },
+  'diverges-before-crash': (context) => {
+    const { cluster, random } = context;
+    const process = cluster.primary?.mysqld.process;
+    createTable(context, divergingPrefix);
+    cluster.simulation.after(random.below(0, 3_000_000), () => process?.kill('SIGKILL'));
+  },
+  'diverges-before-stop': (context) => {
+    const node = context.cluster.primary?.node;
+    createTable(context, divergingPrefix);
+    context.cluster.simulation.after(50_000, () => void node?.close().catch(() => undefined));
+  },
   'entry-refused': (context) => {
     context.cluster.refusedTables.add(createTable(context, 'refused_'));
   },

@@ -1,11 +1,13 @@
+import { mayReseed } from '../../../mysql-bridge/consistency/repair/core/verdict.ts';
 import { isInDoubt } from '../checkers/doubts.ts';
 import type { Machine } from './machine.ts';
+import { resultCount } from './repair-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { contentOf } from './sim-copy.ts';
 
 const visitUs = 10_000_000;
 
-/** After the faults, an operator makes the two decisions that nodes cannot make, and no others. */
+/** After the faults, an operator makes the decisions that nodes cannot make, and no others. */
 export function attendRepairs(cluster: SimCluster): void {
   const servers = cluster.machines.filter(({ isWitness, ruin }) => !isWitness && ruin === null);
   // As `binraft replay`, if no intact copy of the statement's result is left.
@@ -13,7 +15,9 @@ export function attendRepairs(cluster: SimCluster): void {
     if (!servers.some((machine) => hasIntactTable(machine, table)))
       cluster.refusedTables.delete(table);
   }
-  if (needsChoice(servers)) keepRow(cluster, servers);
+  const differ = resultCount(servers) > 1 || servers.some(({ mysqld }) => mysqld.flaws.lacksRow);
+  if (needsChoice(servers) || (differ && servers.some(isAskedAfterStatement)))
+    keepRow(cluster, servers);
   cluster.simulation.after(visitUs, () => attendRepairs(cluster));
 }
 
@@ -23,8 +27,16 @@ function needsChoice(servers: readonly Machine[]): boolean {
   return lacking.length > 0 && (!lacking.every(isInDoubt) || servers.every(isInDoubt));
 }
 
+/** A statement may have left only the primary, or a former one, with the right data. */
+function isAskedAfterStatement({ node }: Machine): boolean {
+  const disputes = node?.verification?.status.disputes ?? [];
+  return disputes.some((dispute) => !mayReseed([dispute]) && !dispute.isInDoubt);
+}
+
 /** As `binraft repair --keep`, with a node that has the row. */
-function keepRow({ primary }: SimCluster, servers: readonly Machine[]): void {
+function keepRow(cluster: SimCluster, servers: readonly Machine[]): void {
+  const { primary } = cluster;
+  cluster.hasChosen = true;
   const kept = servers.find(({ mysqld }) => !mysqld.flaws.lacksRow);
   if (primary?.mysqld.flaws.lacksRow) void primary.node?.transfer(kept?.id ?? null);
   else primary?.node?.adminPort?.keep(primary.id).catch(() => undefined);

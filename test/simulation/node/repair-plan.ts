@@ -17,6 +17,8 @@ const flawMixes: readonly (readonly string[])[] = [
   ['harmless-set'],
   ['harmless-set', 'unlogged-delete'],
   ['unlogged-delete'],
+  ['diverges-in-switchover', 'diverges-and-keeps-changing'],
+  ['diverges-before-crash', 'diverges-before-stop', 'check-run'],
 ];
 export const outages: readonly string[] = [
   'power-cut',

@@ -86,6 +86,8 @@ export class SimCluster {
   readonly readers: (() => void)[] = [];
   /** No applier can create these tables, until an operator replaces the statement. */
   readonly refusedTables = new Set<string>();
+  /** An operator has chosen whose data to keep, so other results may be discarded. */
+  hasChosen = false;
   readonly lastCopy: LastCopy;
   readonly orchestrator: Orchestrator | null;
   /** When each node last began to accept writes. */

@@ -9,6 +9,8 @@ import {
   mentionTest,
 } from '../../../mysql-bridge/consistency/compare/core/mentions.ts';
 import { isWanted } from '../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
+import { hasPrimaryData } from '../../../mysql-bridge/consistency/repair/core/primary-roles.ts';
+import { keptNodes } from '../../../mysql-bridge/consistency/verify/verified-state.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { AdminServerOptions } from '../../../node/admin/admin-server.ts';
 import { tables } from '../clients/workloads.ts';
@@ -24,7 +26,9 @@ interface ComparedServer extends Pick<AdminServerOptions, 'comparison' | 'local'
 const requests: readonly string[] = [
   'changed',
   'differs',
+  'disputed',
   'flush',
+  'prepare',
   'rebuild',
   'record',
   'repair',
@@ -45,13 +49,22 @@ export async function compareReply(
   if (requests.includes(request.name)) return (await comparison?.compare(request)) ?? notNow;
   // Meanwhile a replica catches up, and further statements may arrive.
   if (request.name === 'join') await process.clock.delay(100);
-  const { role, appliedIndex } = local.status().mysql;
+  const { mysql, node, verification } = local.status();
+  const { appliedIndex } = mysql;
+  const role = hasPrimaryData(mysql.role) ? 'primary' : mysql.role;
   const engine = mysqld.program?.disk.engine;
   if (engine === undefined || !mysqld.isReady || (role !== 'primary' && role !== 'replica'))
     return notNow;
   switch (request.name) {
     case 'begin':
-      return { answer: { role, method: compareMethod, revision: compareRevision } };
+      return {
+        answer: {
+          role,
+          method: compareMethod,
+          revision: compareRevision,
+          kept: keptNodes(node, verification),
+        },
+      };
     case 'hold':
     case 'lead':
       return { answer: { gtids: engine.gtids.toString(), index: appliedIndex } };

@@ -79,6 +79,8 @@ export class SimNode {
   readonly id: string;
   readonly process: SimProcess;
   isClosing = false;
+  /** A switchover that skips the verification of its target is under way. */
+  isInsisting = false;
   readonly #options: SimNodeOptions;
   readonly #world: World;
   readonly #config: NodeConfig;
@@ -144,10 +146,14 @@ export class SimNode {
     await this.#opened;
   }
 
-  transfer(target: string | null): Promise<TransferOutcome> {
+  /** A switchover as for a fault, which goes ahead whatever is verified. */
+  async transfer(target: string | null): Promise<TransferOutcome> {
     const bridge = this.#bridge;
-    if (bridge !== null) return bridge.transfer(target);
-    return Promise.resolve({ outcome: 'refused', reason: 'the node is starting' });
+    if (bridge === null) return { outcome: 'refused', reason: 'the node is starting' };
+    this.isInsisting ||= bridge.state.kind === 'primary';
+    const end = await bridge.transfer(target);
+    if (end.outcome !== 'refused') this.isInsisting = false;
+    return end;
   }
 
   /** SIGTERM: once it is open it closes, and the process ends. */

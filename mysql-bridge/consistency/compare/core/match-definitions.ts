@@ -5,6 +5,8 @@ export interface CanonicalDigests {
   readonly text: string;
   readonly outline: string;
   readonly unprintable: string;
+  /** Of the values that MySQL prints rounded or as `?`. Version 0.7.0 and earlier omit it. */
+  readonly exact?: string | undefined;
   readonly mysqlVersion: string;
 }
 
@@ -32,8 +34,9 @@ export function matchDefinitions(all: readonly (DefinitionDigests | undefined)[]
   );
   const known = canonicals.filter((one) => one !== undefined);
   const versions = Map.groupBy(known, ({ mysqlVersion }) => mysqlVersion);
-  const textOf = ({ text, unprintable }: CanonicalDigests): string =>
-    versions.size === 1 ? `${text} ${unprintable}` : text;
+  const areAllExact = known.every(({ exact }) => exact !== undefined);
+  const textOf = ({ text, unprintable, exact }: CanonicalDigests): string =>
+    versions.size === 1 ? `${text} ${unprintable}${areAllExact ? exact : ''}` : text;
   const texts = all.map((one, at) => {
     const canonical = canonicals[at];
     if (one === undefined) return 'missing';

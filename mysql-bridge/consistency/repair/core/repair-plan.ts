@@ -42,8 +42,12 @@ export function planRepair(cause: Cause, facts: RepairFacts, crashIndex: number)
   if (cause.kind === 'overruled') return replace(cause.reason);
   if (primary.isDisputing)
     return keep(`it differs from ${primary.id}, and either may be right; ${operatorDecides}`);
-  if (cause.kind === 'damaged' && cause.symptom)
-    return planForSymptom(cause.symptom, primary, facts, crashIndex);
+  if (cause.kind === 'damaged')
+    return cause.symptom
+      ? planForSymptom(cause.symptom, primary, facts, crashIndex)
+      : replace(cause.reason);
+  if (facts.wasPrimary)
+    return keep(`it was the primary, and may have the only right result; ${operatorDecides}`);
   return cause.kind === 'stuck' ? planForStuck(cause, primary, facts) : replace(cause.reason);
 }
 

@@ -118,6 +118,8 @@ export interface RepairFacts {
   readonly firstUnverified: number | null;
   /** This node, as the primary, has found differences that an operator must decide. */
   readonly hasDisputes: boolean;
+  /** It was the primary, and the present one is not yet known to have the same results. */
+  readonly wasPrimary: boolean;
   /** The other members, polled after the previous step published this node's claim. */
   readonly others: readonly RepairPeer[];
   /** An empty server could be built from this node's log alone. */

@@ -22,6 +22,12 @@ export interface DifferenceEvidence {
   readonly serverCount: number;
   /** The whole difference is in what an unverified statement has defined or computed. */
   readonly isFromStatement: boolean;
+  /**
+   * If a former primary has changed the object, and that is not verified: whether that node
+   * differs, or has yet to agree. All other servers took the same path, so their number says
+   * nothing.
+   */
+  readonly formerPrimary?: 'differs' | 'unheard' | undefined;
   /** The nodes that applied a transaction on this table in a careful form. */
   readonly retriedBy: readonly string[];
   /** Only an index differs, and the primary's fits the rows, on which all servers agree. */
@@ -33,10 +39,11 @@ export interface DifferenceEvidence {
 export function ruleOn(evidence: DifferenceEvidence): Ruling {
   const { primary, odd, comparedCount, serverCount, retriedBy, earlier } = evidence;
   // A majority that forms later may consist of copies of the primary.
-  if (earlier === 'contested') return earlier;
+  if (earlier === 'contested' || evidence.formerPrimary === 'differs') return 'contested';
   const haveAllDivergedRetried = odd.every((id) => retriedBy.includes(id));
   // A server that ran the original transaction outweighs any number of careful retries.
   if (retriedBy.includes(primary) && !haveAllDivergedRetried) return 'contested';
+  if (evidence.formerPrimary === 'unheard') return 'tied';
   const isFromRetry = haveAllDivergedRetried && !retriedBy.includes(primary);
   const isExplained = evidence.isFromStatement || isFromRetry;
   // A statement does not explain a difference that was there before it. An earlier explanation is

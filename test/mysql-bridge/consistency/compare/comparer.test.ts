@@ -16,16 +16,17 @@ function primary() {
     role: () => 'primary',
     feed: { release() {} },
     onEnd() {},
+    kept: () => [],
     repairProgress: () => 0,
     connect,
     clock,
   };
   const comparer = new Comparer(parts as unknown as ComparerParts);
-  const begin = (session: string, isYielding = false) =>
+  const begin = (session: string, isYielding = false, isUrgent = false) =>
     comparer.reply({
       name: 'begin',
       session,
-      with: { isBackground: true, isYielding, method: compareMethod },
+      with: { isBackground: true, isYielding, isUrgent, method: compareMethod },
     });
   return { clock, comparer, begin };
 }
@@ -50,4 +51,12 @@ test('the background check gives up a node that it keeps waiting for a slower on
   await comparer.reply({ name: 'progress', session: 'pass', with: {} });
 
   expect(await begin('verification')).toMatchObject({ answer: { role: 'primary' } });
+});
+
+test('a verification for which a switchover waits goes before the background check, and no other', async () => {
+  const { begin } = primary();
+  await begin('pass', true);
+
+  expect(await begin('urgent', false, true)).toMatchObject({ answer: { role: 'primary' } });
+  expect(await begin('another', false, true)).toMatchObject({ fault: { kind: 'busy' } });
 });

@@ -46,6 +46,7 @@ function factsOf(changes: Partial<RepairFacts>): RepairFacts {
     verifiedIndex: 4,
     firstUnverified: null,
     hasDisputes: false,
+    wasPrimary: false,
     others: others({}),
     isLogWhole: true,
     copy: { kind: 'ready' },
@@ -203,3 +204,16 @@ test('a node with a symptom does not lead, even after a copy of it was found int
 
   expect(machine.status).toMatchObject({ damage: 'why', mayLead: false });
 });
+
+test.for([
+  ['is outvoted', outvoted],
+  ['cannot apply the log', stuck(1032)],
+] as const)(
+  'a former primary that %s keeps its data until its successor is verified',
+  ([, cause]) => {
+    const { machine, kinds } = run(cause, { wasPrimary: true, firstUnverified: 3 });
+
+    expect(kinds).toEqual([]);
+    expect(machine.status.waitsFor).toContain('binraft repair');
+  },
+);

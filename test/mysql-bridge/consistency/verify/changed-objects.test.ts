@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { changedObjects } from '../../../../mysql-bridge/consistency/verify/changed-objects.ts';
+import { mayHaveChanged } from '../../../../mysql-bridge/consistency/verify/changed-objects.ts';
 import { StatementLog } from '../../../../mysql-bridge/consistency/verify/statement-log.ts';
 import { logIndex } from '../../../../raft/core/types.ts';
 import { statementPayload } from '../../../node/backup/statement-payload.ts';
@@ -27,7 +27,9 @@ async function statementsOf(...texts: readonly string[]): Promise<StatementLog> 
 }
 
 function changedAfter(index: number, statements: StatementLog): readonly string[] {
-  return changedObjects(statements.runsAfter(index), objects).map(({ kind }) => kind);
+  return objects
+    .filter((one) => mayHaveChanged(statements.runsAfter(index), one))
+    .map(({ kind }) => kind);
 }
 
 test.for([
@@ -52,3 +54,30 @@ test('verified rows change nothing, but a forgotten statement may have changed e
   expect(changedAfter(2, statements)).toEqual([]);
   expect(changedAfter(1, statements)).toEqual(objects.map(({ kind }) => kind));
 });
+
+test.for([
+  ['ALTER TABLE shop.other CHANGE c c INT', []],
+  ['RENAME TABLE shop.other TO shop.another', []],
+  ['DROP PROCEDURE shop.refund', []],
+  ['ALTER TABLE shop.items ADD note TEXT', ['view']],
+  ['ALTER TABLE shop.items CHANGE id item INT', ['table', 'trigger', 'view']],
+  ['RENAME TABLE shop.goods TO shop.items', ['table', 'trigger', 'view']],
+  ['ALTER TABLESPACE cold RENAME TO frozen', ['table', 'trigger', 'view']],
+  ['ALTER DATABASE shop CHARSET latin1', ['table', 'trigger', 'view']],
+] as const)(
+  'of the definitions that depend on shop.items, %s may change: %s',
+  async ([text, kinds]) => {
+    const dependencies = [
+      { schema: 'shop', name: '' },
+      { schema: 'shop', name: 'items' },
+      { schema: '', name: 'cold' },
+    ];
+    const runs = (await statementsOf(text)).runsAfter(1);
+
+    const changed = objects
+      .slice(1)
+      .filter((one) => mayHaveChanged(runs, { ...one, dependencies }));
+
+    expect(changed.map(({ kind }) => kind)).toEqual(kinds);
+  },
+);

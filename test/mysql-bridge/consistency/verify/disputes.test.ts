@@ -32,6 +32,18 @@ test('a difference from a statement is inherited if another dispute has kept it 
 });
 
 test.for([
+  [contested, 'contested'],
+  [{ ...contested, ruling: 'tied' }, 'contested'],
+  [{ ...contested, odd: ['n3'] }, 'contested'],
+  [{ ...contested, isInDoubt: true }, 'tied'],
+] as const)('a change of the primary leaves %j %s', ([dispute, ruling]) => {
+  const former = { id: 'n1', reported: { verification: { disputes: [dispute], reseed: null } } };
+  const peers = [former, { id: 'n3', reported: null }] as unknown as VerifiedPeer[];
+
+  expect(gatherDisputes([], 'n2', peers)).toMatchObject([{ ruling }]);
+});
+
+test.for([
   ['only in computed columns', true],
   ['in other columns too', false],
 ] as const)(

@@ -18,6 +18,10 @@ const guess = {
 const troubled: VerificationRecord = {
   verifiedIndex: 50,
   postponedAfter: 30,
+  open: [],
+  replicasAfter: null,
+  ledUpTo: null,
+  inherited: null,
   retried: { first: 40, last: 45, tables: ['d.r'] },
   guessed: [guess],
   doubt: { id: 1000, reason: 'first' },
@@ -99,8 +103,13 @@ test.each<[string, Transition, Partial<VerificationRecord>]>([
   ['a primary does not differ from itself', { kind: 'promoted' }, { differsIn: [] }],
   [
     'a former primary goes back to its postponed objects',
-    { kind: 'demoted' },
+    { kind: 'demoted', lastIndex: 60 },
     { verifiedIndex: 30, postponedAfter: null },
+  ],
+  [
+    'a new primary remembers what it took over unverified',
+    { kind: 'taking-over', unverified: { after: 30, upTo: 60 } },
+    { ledUpTo: Number.MAX_SAFE_INTEGER, inherited: { after: 30, upTo: 60 } },
   ],
 ])('%s, and nothing else changes', (_what, transition, change) => {
   expect(nextRecord(troubled, transition)).toEqual({ ...troubled, ...change });
@@ -142,4 +151,17 @@ test.each([
   ['a file of version 0.2.0', '{"version":1,"verifiedIndex":7,"reseed":null}', 7],
 ])('%s gives a record without findings', async (_what, text, verifiedIndex) => {
   expect((await loaded({ text })).record).toMatchObject({ ...emptyRecord, verifiedIndex });
+});
+
+test('a primary that fails resumes before its slowest replica, and knows that it has led', async () => {
+  const disk = { text: null };
+  const state = await loaded(disk);
+  state.apply({ kind: 'taking-over', unverified: null });
+  state.apply({ kind: 'replicas-polled', after: 70 });
+  await state.save();
+
+  const restarted = await loaded(disk);
+  restarted.apply({ kind: 'demoted', lastIndex: 120 });
+
+  expect(restarted.record).toMatchObject({ verifiedIndex: 70, ledUpTo: 120 });
 });

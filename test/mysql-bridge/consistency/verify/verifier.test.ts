@@ -59,14 +59,14 @@ function clusterWithDoubt() {
   async function nextComparison(): Promise<{ pauseMs: number; tookMs: number }> {
     const [count, sinceMs] = [begunMs.length, clock.monotonicMs()];
     while (begunMs.length === count) {
-      const polling = verifier.poll(false, new AbortController().signal);
+      const polling = verifier.poll(null, new AbortController().signal);
       do clock.advance(comparisonMs / 20);
       while ((await Promise.race([polling, setImmediate(null)])) === null);
     }
     const atMs = begunMs[count] ?? 0;
     return { pauseMs: atMs - sinceMs, tookMs: clock.monotonicMs() - atMs };
   }
-  return { nodes, nextComparison };
+  return { nodes, verifier, nextComparison };
 }
 
 test('a comparison that all replicas took part in is repeated only after a long pause', async () => {
@@ -83,4 +83,11 @@ test('a comparison that left a replica out is soon repeated with that replica', 
   nodes[2].onAsk = () => undefined;
   expect((await nextComparison()).pauseMs).toBeLessThan(5 * tookMs);
   expect(nodes[2].asked).toContain('verified');
+});
+
+test('a comparison during which an operator has repaired something is soon repeated', async () => {
+  const { nodes, verifier, nextComparison } = clusterWithDoubt();
+  nodes[1].onAsk = ({ name }) => void (name === 'hash' && verifier.recheck());
+  const { tookMs } = await nextComparison();
+  expect((await nextComparison()).pauseMs).toBeLessThan(5 * tookMs);
 });
