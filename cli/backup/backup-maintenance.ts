@@ -50,6 +50,8 @@ interface MaintenanceShell {
 /** The parts of the running backup that a proof (a test restore) uses. */
 export interface ProofSubject {
   findPrimary(): Promise<LogNode | undefined>;
+  /** What the last proof that passed has covered. */
+  readonly provenGtids?: string | undefined;
   /** Resolves once the backup has this log index. */
   backupUpTo(index: number, signal: AbortSignal): Promise<StoredBackup>;
 }
@@ -58,8 +60,11 @@ export interface MaintenanceOptions {
   readonly isFollowed: boolean;
   /** The retention period for point-in-time recovery. If absent, nothing is removed. */
   readonly keepDays?: number | undefined;
-  /** Restores the backup, and rejects unless it equals the cluster. If absent, no proof runs. */
-  readonly prove?: ((subject: ProofSubject, signal: AbortSignal) => Promise<void>) | undefined;
+  /**
+   * Restores the backup, and rejects unless it equals the cluster. Returns the GTIDs that it has
+   * covered. If absent, no proof runs.
+   */
+  readonly prove?: ((subject: ProofSubject, signal: AbortSignal) => Promise<string>) | undefined;
   /** Has the cluster take a snapshot, which is then copied however recent the last one is. */
   readonly takeSnapshot?: (() => Promise<void>) | undefined;
   /** The node whose `node.yaml` asks for this backup; absent for a command. */
@@ -243,14 +248,15 @@ export class BackupMaintenance {
     const { prove } = this.#options;
     const { backup } = this.#writer;
     const { clock, time } = this.#shell;
-    const { provenAt, proofFailure } = backup.identity;
+    const { provenAt, provenGtids, proofFailure } = backup.identity;
     const { nowMs } = time;
     if (prove === undefined || (proofFailure === null && isWithin(dayMs, provenAt, nowMs)))
       return true;
     if (clock.monotonicMs() - this.#provedMs < retryMs || !backup.segments.at(-1)?.completeUntil)
       return false;
+    let covered: string;
     try {
-      await prove(subject, signal);
+      covered = await prove({ ...subject, provenGtids }, signal);
     } catch (thrown) {
       endOnAssertion(thrown);
       if (!signal.aborted)
@@ -261,6 +267,7 @@ export class BackupMaintenance {
     }
     await this.#writer.updateIdentity(() => ({
       provenAt: new Date(nowMs).toISOString(),
+      provenGtids: covered,
       proofFailure: null,
     }));
     return true;

@@ -20,21 +20,33 @@ import {
 import { RangeSize } from '../../mysql-bridge/consistency/compare/core/range-size.ts';
 import { CompareError } from '../../mysql-bridge/consistency/repair/compare-error.ts';
 import type { RowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
-import type { Key, RowRange, TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import {
+  type Key,
+  nameOf,
+  type RowRange,
+  type TableName,
+} from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { answerOf as compareAnswerOf } from '../../node/admin/compare-peer.ts';
 import { answerOf, askNode } from '../client/admin-client.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
-import { type ChecksumShell, ChecksumSource } from './checksum-source.ts';
 import type { LogNode } from './cluster-log.ts';
 
-// Has the cluster compute the checksums of all its data, with the comparer of `binraft check`. No
+// Has a server compute the checksums of all its data, with the comparer of `binraft check`. No
 // read view stays open for long, so the checksums of a large database belong to several log
 // indexes.
+
+export interface ChecksumShell {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Asked for each view, because the primary may change. */
+  findNode(): Promise<LogNode | undefined>;
+}
 
 /** The checksums of one node's data at one log index. */
 export interface ClusterChecksums {
   readonly node: string;
   readonly isOfReplica: boolean;
+  readonly serverUuid?: string | undefined;
   readonly point: LogPoint;
   readonly rowFormat: RowFormat;
   readonly definitions: ObjectDigest[];
@@ -42,26 +54,28 @@ export interface ClusterChecksums {
 }
 
 export interface ChecksumFindings {
-  /** The views are in log order. */
   readonly views: readonly ClusterChecksums[];
-  /** The objects for which no checksum could be computed, each with the reason. */
+  /** The tables that were dropped or got another key meanwhile, each with the reason. */
   readonly skipped: readonly string[];
 }
 
-/** MySQL keeps old row versions while a view is open. */
-const viewMsMax = 60_000;
+/**
+ * MySQL keeps old row versions while a view is open, and the node takes part in no other
+ * comparison. A pause of the same length follows.
+ */
+const viewMsMax = 10_000;
 /** The timeout for a request that a node answers without MySQL. */
 const quickTimeoutMs = scaledDeadline(5000);
 const pauseMs = 1000;
 
-/** Rejects with CompareError if no node can be asked. */
+/** Rejects with CompareError if no node can be asked, or an object cannot be read. */
 export async function clusterChecksums(shell: ChecksumShell): Promise<ChecksumFindings> {
   const reader = new ReadViews(shell);
   const skipped: string[] = [];
   try {
     const objects = await reader.persist(() => reader.definitions());
-    for (const { schema, name, digest, reason } of objects)
-      if (digest === null) skipped.push(`the definition of ${schema}.${name}: ${reason}`);
+    const unread = objects.find(({ digest }) => digest === null);
+    if (unread !== undefined) throw unreadable(unread, unread.reason ?? '');
     for (const { schema, name } of objects.filter(({ kind }) => kind === 'table')) {
       const reason = await hashTable(reader, { schema, name }, shell.clock);
       if (reason !== null) skipped.push(`${schema}.${name}: ${reason}`);
@@ -72,9 +86,33 @@ export async function clusterChecksums(shell: ChecksumShell): Promise<ChecksumFi
   const views = reader.views.filter(
     ({ definitions, ranges }) => definitions.length + ranges.length > 0,
   );
-  // A replica may not know yet of a commit that the node before it had.
-  views.sort((left, right) => left.point.index - right.point.index);
   return { views, skipped };
+}
+
+/** A node that is busy with another comparison is asked again. Rejects with CompareError. */
+export async function identify(shell: ChecksumShell): Promise<CompareAnswers['begin']> {
+  const reader = new ReadViews(shell);
+  return await reader.persist(() => reader.identify()).finally(() => reader.close());
+}
+
+function unreadable(object: TableName, reason: string): CompareError {
+  return new CompareError('never', `${nameOf(object)} cannot be compared: ${reason}`);
+}
+
+/** A page with a wrong checksum would crash the server. Earlier versions refuse the request. */
+async function expectIntactPages(reader: ReadViews, table: TableName): Promise<void> {
+  let answer: CompareAnswers['pages'] = { next: { file: 0, page: 0 } };
+  while (answer.next !== undefined) {
+    const request: CompareRequest<'pages'>['with'] = { table, from: answer.next };
+    answer = await reader.persist(async () => {
+      const { node } = await reader.current();
+      return await node.ask('pages', request).catch((thrown: unknown) => {
+        if (thrown instanceof CompareError && thrown.kind === 'never') return {};
+        throw thrown;
+      });
+    });
+  }
+  if (answer.damage !== undefined) throw unreadable(table, answer.damage);
 }
 
 /** Null when all rows were hashed; otherwise why they were not. */
@@ -83,6 +121,7 @@ async function hashTable(
   table: TableName,
   clock: Clock,
 ): Promise<string | null> {
+  await expectIntactPages(reader, table);
   let after: Key | null = null;
   let firstKeyTypes: string | null = null;
   const size = new RangeSize();
@@ -99,7 +138,8 @@ async function hashTable(
       size.took(clock.monotonicMs() - begunMs);
       return null;
     } catch (thrown) {
-      if (thrown instanceof CompareError && thrown.kind === 'never') return thrown.message;
+      if (thrown instanceof CompareError && thrown.kind === 'never')
+        throw unreadable(table, thrown.message);
       size.failed();
       const { objects } = await node.ask('objects', { wanted: [table] });
       if (objects.some(({ kind }) => kind === 'table')) throw thrown;
@@ -117,14 +157,12 @@ async function hashTable(
 class ReadViews {
   readonly views: ClusterChecksums[] = [];
   readonly #shell: ChecksumShell;
-  readonly #source: ChecksumSource;
   #node: ComparedNode | null = null;
-  #rowFormat = rowFormatOf();
+  #begun: CompareAnswers['begin'] = { role: 'primary' };
   #openedMs = 0;
 
   constructor(shell: ChecksumShell) {
     this.#shell = shell;
-    this.#source = new ChecksumSource(shell);
   }
 
   /** Repeats `work` with a new view after a transient failure, such as a change of the primary. */
@@ -133,19 +171,20 @@ class ReadViews {
     let failing: ProgressDeadline | undefined;
     for (;;) {
       try {
-        const result = await work();
-        this.#source.succeeded();
-        return result;
+        return await work();
       } catch (thrown) {
         if (!(thrown instanceof CompareError)) throw thrown;
-        const isFinal = thrown.kind === 'never' && !this.#source.isReplica;
         failing ??= new ProgressDeadline(stallMs, clock);
-        if (isFinal || failing.hasPassed) throw thrown;
-        this.#source.failed(thrown);
+        if (thrown.kind === 'never' || failing.hasPassed) throw thrown;
       }
       await this.close();
       await clock.delay(pauseMs, { signal });
     }
+  }
+
+  async identify(): Promise<CompareAnswers['begin']> {
+    await this.#begin();
+    return this.#begun;
   }
 
   /** Definitions are not part of a view, so one counts if it is the same before and after. */
@@ -154,17 +193,22 @@ class ReadViews {
     const before = await node.ask('objects', { wanted: [] });
     const view = await this.#openView(node);
     const { objects } = await node.ask('objects', { wanted: [] });
-    const digests = new Map(before.objects.map((one) => [objectKey(one), one.digest]));
+    const textOf = ({ digest, canonical }: ObjectDigest): string => `${digest} ${canonical?.exact}`;
+    const digests = new Map(before.objects.map((one) => [objectKey(one), textOf(one)]));
     for (const one of objects)
-      if (one.digest !== null && one.digest === digests.get(objectKey(one)))
+      if (one.digest !== null && textOf(one) === digests.get(objectKey(one)))
         view.definitions.push(one);
     return objects;
   }
 
   async current(): Promise<{ readonly node: ComparedNode; readonly view: ClusterChecksums }> {
     const view = this.views.at(-1);
-    const isYoung = this.#shell.clock.monotonicMs() - this.#openedMs < viewMsMax;
-    if (this.#node !== null && view !== undefined && isYoung) return { node: this.#node, view };
+    const { clock, signal } = this.#shell;
+    if (this.#node !== null && view !== undefined) {
+      if (clock.monotonicMs() - this.#openedMs < viewMsMax) return { node: this.#node, view };
+      await this.close();
+      await clock.delay(viewMsMax, { signal });
+    }
     const node = await this.#begin();
     return { node, view: await this.#openView(node) };
   }
@@ -178,19 +222,35 @@ class ReadViews {
 
   async #begin(): Promise<ComparedNode> {
     await this.close();
-    this.#node = checksumNode(await this.#source.choose(), this.#shell);
-    const request = { isBackground: true, method: compareMethod, isPolling: true };
-    this.#rowFormat = rowFormatOf((await this.#node.ask('begin', request)).revision);
+    const found = await this.#shell.findNode().catch(() => undefined);
+    if (found === undefined) throw new CompareError('moment', 'no node is the primary');
+    this.#node = checksumNode(found, this.#shell);
+    const request = {
+      isBackground: true,
+      isYielding: true,
+      method: compareMethod,
+      isPolling: true,
+    };
+    this.#begun = await this.#node.ask('begin', request);
     return this.#node;
   }
 
   async #openView(node: ComparedNode): Promise<ClusterChecksums> {
-    const isOfReplica = this.#source.isReplica;
-    const rowFormat = this.#rowFormat;
+    const { role, revision, serverUuid } = this.#begun;
+    const isOfReplica = role === 'replica';
+    const rowFormat = rowFormatOf(revision);
     const point = await (isOfReplica
       ? node.ask('view', { rowFormat })
       : node.ask('lead', { behind: [], rowFormat }));
-    const view = { node: node.id, isOfReplica, point, rowFormat, definitions: [], ranges: [] };
+    const view = {
+      node: node.id,
+      isOfReplica,
+      serverUuid,
+      point,
+      rowFormat,
+      definitions: [],
+      ranges: [],
+    };
     this.views.push(view);
     this.#openedMs = this.#shell.clock.monotonicMs();
     return view;

@@ -20,6 +20,7 @@ import { backupSource, restore } from '../restore/restoration.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
 import type { ProofSubject } from './backup-maintenance.ts';
 import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
+import { findFormerPrimaries } from './former-primaries.ts';
 
 interface ProofLocation {
   readonly directory: string;
@@ -27,34 +28,27 @@ interface ProofLocation {
 }
 
 /**
- * Has the cluster compute checksums of its data, restores the backup to the same log index, and
- * compares. Rejects unless they are equal. Nothing stays in `directory`.
+ * Has the primary compute checksums of its data, and so each former primary since the last proof.
+ * Then it restores the backup to the same log index, and compares. Rejects unless all are equal,
+ * and returns the GTIDs that it has covered. Nothing stays in `directory`.
  */
 export async function proveBackup(
   subject: ProofSubject,
-  location: ProofLocation,
-  shell: RestoreShell,
-  signal: AbortSignal,
-): Promise<void> {
-  try {
-    await prove({ ...subject, isPrimaryOnly: false }, location, shell, signal);
-  } catch (thrown) {
-    // The replica may be the one that is wrong, and the backup must hold the primary's data.
-    if (!(thrown instanceof Difference && thrown.isFromReplica)) throw thrown;
-    shell.terminal.line(`${visibleLine(thrown.message)}; comparing with the primary`);
-    await prove({ ...subject, isPrimaryOnly: true }, location, shell, signal);
-  }
-}
-
-async function prove(
-  subject: ProofSubject & { readonly isPrimaryOnly: boolean },
   { directory, port }: ProofLocation,
   shell: RestoreShell,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string> {
   const { terminal, clock } = shell;
   terminal.line('proving the backup: the cluster computes checksums');
-  const { views, skipped } = await clusterChecksums({ ...subject, clock, signal });
+  const asking = { clock, signal, findNode: () => subject.findPrimary() };
+  const ofPrimary = await clusterChecksums(asking);
+  const former = await findFormerPrimaries(ofPrimary.views, subject.provenGtids ?? '', asking);
+  const views = [...ofPrimary.views];
+  for (const node of former.nodes)
+    views.push(...(await clusterChecksums({ ...asking, findNode: async () => node })).views);
+  const covered = views[0]?.point.gtids ?? '';
+  // A replica may not know yet of a commit that the node before it had.
+  views.sort((left, right) => left.point.index - right.point.index);
   const sources = new Set(views.map(sourceOf));
   terminal.line(`restoring the backup, to compare it with ${[...sources].join(' and ')}`);
   const location = { directory: join(directory, `binraft-proof-${port}`), port };
@@ -69,11 +63,14 @@ async function prove(
     await remove();
   }
   const tables = new Set(views.flatMap(({ ranges }) => ranges.map(({ table }) => nameOf(table))));
-  const definitions = views.reduce((sum, view) => sum + view.definitions.length, 0);
+  const definitions = ofPrimary.views.reduce((sum, view) => sum + view.definitions.length, 0);
   terminal.line(
     `proven restorable at log index ${last}: ${counted(tables.size, 'table')} and ${counted(definitions, 'definition')} equal the cluster's`,
   );
-  for (const text of skipped) terminal.line(`not compared: ${visibleLine(text)}`);
+  for (const text of ofPrimary.skipped) terminal.line(`not compared: ${visibleLine(text)}`);
+  if (former.isAnyGone)
+    terminal.line('not compared: a former primary that is no longer in the cluster');
+  return covered;
 }
 
 /** One server applies the log once, and stops at the log index of each view. */
@@ -142,16 +139,13 @@ async function compareIn(
 }
 
 function sourceOf({ node, isOfReplica }: ClusterChecksums): string {
-  return `the ${isOfReplica ? 'replica' : 'primary'} ${node}`;
+  return `the ${isOfReplica ? 'former primary' : 'primary'} ${node}`;
 }
 
 class Difference extends BackupError {
-  readonly isFromReplica: boolean;
-
   constructor(what: string, view: ClusterChecksums) {
     const other = view.isOfReplica ? sourceOf(view) : "the cluster's";
     const message = `in a restore to log index ${view.point.index}, ${what} differs from ${other}`;
     super('BACKUP_DAMAGED', message);
-    this.isFromReplica = view.isOfReplica;
   }
 }

@@ -34,6 +34,7 @@ const readingSteps: readonly string[] = [
   'lead',
   'view',
   'objects',
+  'pages',
   'nextKey',
   'hash',
   'progress',

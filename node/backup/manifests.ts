@@ -53,6 +53,8 @@ const identitySchema = z.object({
   /** Oldest first. Version 0.1.0 recorded none. */
   serverSettings: z.array(settingsSchema).readonly().default([]),
   provenAt: time.default(null),
+  /** The transactions that proofs have covered. Version 0.7.0 and earlier drop it. */
+  provenGtids: z.string().optional(),
   /** Why the last test restore failed; null if it passed, or there was none. */
   proofFailure: z.string().nullable().default(null),
   /** A random id of the process that opened the backup last. Any other must stop. */

@@ -197,31 +197,34 @@ test('a backup survives leader changes and its own restart, and restores the sta
   connection.destroy();
 });
 
-test('a proof reads a replica under load, and the primary decides if that replica differs', async () => {
-  const prove = (name: string): Promise<string> => {
-    const proving = ['--prove-in', scratch, '--port', String(basePort + 50)];
-    return mustSucceed(['backup', join(scratch, name), ...proving, ...admin()]);
-  };
+test('a proof rests on the servers that have executed the transactions, also under load', async () => {
+  const proving = ['--prove-in', scratch, '--port', String(basePort + 50)];
+  const prove = (name: string): Promise<Ended> =>
+    runCommand(['backup', join(scratch, name), ...proving, ...admin()]);
   await untilVerified(cluster);
   let isProven = false;
   const load = async (): Promise<void> => {
     while (!isProven) await addRows(10);
   };
-  const proving = prove('under-load').finally(() => {
+  const underLoad = prove('under-load').finally(() => {
     isProven = true;
   });
-  const [output] = await Promise.all([proving, load()]);
-  const [, replica = ''] =
-    /compare it with the replica (n\d)\n.*proven restorable/s.exec(output) ?? [];
-  expect(replica, output).not.toBe('');
+  const [{ output }] = await Promise.all([underLoad, load()]);
+  expect(output).toMatch(/compare it with the primary n\d.*proven restorable/s);
 
-  const status = await cluster.nodeStatus(replica);
-  await writeHidden(cluster.node(replica), status, ['INSERT INTO shop.kept VALUES (99)']);
-  const repeated = await prove('repeated');
-  await writeHidden(cluster.node(replica), status, ['DELETE FROM shop.kept WHERE id = 99']);
-  expect(repeated).toMatch(
-    /shop.kept differs from the replica.*with the primary n\d\n.*proven restorable/s,
-  );
+  // The replicas and a restore agree with each other, as when the log is incomplete.
+  const primary = await cluster.leader();
+  await writeHidden(cluster.node(primary.node), primary, ['INSERT INTO shop.kept VALUES (99)']);
+  const againstPrimary = await prove('repeated');
+  await mustSucceed(['transfer', ...admin()]);
+  const againstFormer = await prove('repeated');
+  const former = await cluster.nodeStatus(primary.node);
+  await writeHidden(cluster.node(primary.node), former, ['DELETE FROM shop.kept WHERE id = 99']);
+
+  expect(againstPrimary.output).toContain("shop.kept differs from the cluster's");
+  expect(againstFormer.output).toContain(`differs from the former primary ${primary.node}`);
+  expect([againstPrimary.status, againstFormer.status]).toEqual([1, 1]);
+  expect((await prove('repeated')).output).toContain('proven restorable');
 });
 
 test('all nodes report a backup by command, also after a restart, until it is forgotten', async () => {

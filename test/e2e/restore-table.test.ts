@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
@@ -170,6 +171,7 @@ test('a proof that needs several read views stops the restore at the log index o
     if (views < 3) skippedMs += 61_000;
     return performance.now() + skippedMs;
   });
+  vi.spyOn(clock, 'delay').mockImplementation((ms) => setTimeout(Math.min(ms, 100)));
   const subject: ProofSubject = {
     findPrimary: async () => {
       views += 1;

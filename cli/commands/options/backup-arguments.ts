@@ -81,7 +81,7 @@ export function proverOf(
   const location = { directory: resolve(directory), port: server.port };
   return async (subject, signal) => {
     const { proveBackup } = await import('../../backup/prove.ts');
-    await proveBackup(subject, location, restoreShell(shell, server), signal);
+    return await proveBackup(subject, location, restoreShell(shell, server), signal);
   };
 }
 

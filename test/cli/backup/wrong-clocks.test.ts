@@ -113,7 +113,7 @@ test.for<[string, Clocks, number]>([
   ['all clocks', { own: 20, nodes: [20, 20, 20] }, 2],
 ])('a proof beside %s ahead postpones no later proof', async ([, clocks, count]) => {
   const backup = await backupOfHistory();
-  const prove = vi.fn(() => Promise.resolve());
+  const prove = vi.fn(() => Promise.resolve(''));
 
   await backup.run(clocks, { prove });
   const { identity } = await backup.run({ own: 0, nodes: [0, 0, 0] }, { prove });
@@ -129,7 +129,7 @@ test('a proof that fails while the clocks are ahead still counts afterwards', as
   const right = { own: 0, nodes: [0, 0, 0] };
   const failing = { keepDays: 14, prove: () => Promise.reject(new Error('it differs')) };
 
-  await backup.run(right, { prove: () => Promise.resolve() });
+  await backup.run(right, { prove: () => Promise.resolve('') });
   await expect(backup.run({ own: 2, nodes: [2, 2, 2] }, failing)).rejects.toThrow('it differs');
   await expect(backup.run(right, failing)).rejects.toThrow('it differs');
 
