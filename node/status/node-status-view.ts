@@ -54,6 +54,7 @@ export interface StatusFacts {
   readonly check: CheckStatus;
   readonly verification: VerificationStatus;
   readonly lostAccounts: string | null;
+  readonly refusedForms: readonly string[];
   readonly disk: DiskStatus | null;
   readonly space: SpaceStatus;
   readonly snapshots: SnapshotStatus;
@@ -86,6 +87,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         ...facts.bridge.status,
         missingAccount: missingAccount(facts.bridge.status),
         lostAccounts: facts.lostAccounts,
+        refusedForms: facts.refusedForms,
         overdueMs: facts.freshness.overdueMs,
         secretProblem: facts.secretProblem,
         passwordFaults: facts.passwordFaults,

@@ -34,6 +34,8 @@ type Facts = Pick<
   readonly missingAccount: string | null;
   /** See `AccountWatch.problem`. */
   readonly lostAccounts: string | null;
+  /** See `SchemaWatch.problems`. */
+  readonly refusedForms?: readonly string[];
   /** See `Freshness.overdueMs`. */
   readonly overdueMs?: number;
   /** See `BridgeStatus.heldBy`. */
@@ -74,6 +76,7 @@ export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
   if (missingAccount !== null) problems.push({ code: 'no-app-account', text: missingAccount });
   if (facts.lostAccounts !== null)
     problems.push({ code: 'account-hosts', text: facts.lostAccounts });
+  for (const text of facts.refusedForms ?? []) problems.push({ code: 'refused-schema', text });
   if (facts.secretProblem !== null)
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));

@@ -16,6 +16,7 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { anyTls } from '../support/cluster-settings.ts';
 import { testInstallation } from '../support/mysql-server.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 
 // Finding a mistake in a backup's log, copying tables back exactly, and the proof of a backup.
@@ -160,6 +161,19 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
   await session.query('DELETE FROM orders WHERE id = 3');
   expect(await rowsOf('SELECT * FROM items')).toEqual([]);
   await session.query('UPDATE orders SET customer = NULL; DELETE FROM customers');
+});
+
+test('a table whose trigger would be refused is not copied back, and keeps that trigger', async () => {
+  await using root = await connectRoot(cluster.node('n1'));
+  await root.query(
+    'CREATE TRIGGER shop.undoing AFTER INSERT ON shop.cart FOR EACH ROW ROLLBACK TO s',
+  );
+  const { output } = await runCommand([
+    ...['restore', backup, '--into', join(directory, 'refused'), '--copy-back', 'shop.cart'],
+    ...['--port', String(basePort + 50), ...admin],
+  ]);
+  expect(output).toMatch(/shop.cart was not copied back, and is unchanged: trigger shop.undoing/);
+  await session.query('DROP TRIGGER shop.undoing');
 });
 
 test('a proof that needs several read views stops the restore at the log index of each', async () => {

@@ -7,6 +7,7 @@ import { parse, stringify } from 'yaml';
 import { rowBytesMax } from '../../mysql-bridge/server/config/row-limit.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { socketPathFor } from '../../mysql-bridge/server/process/socket-path.ts';
+import { summarize } from '../../node/cluster/status/cluster-summary.ts';
 import { readSecret } from '../../node/config/secret-files.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
@@ -104,6 +105,28 @@ test.for([
     expect(await answerTo(session, 'SELECT 1')).toBe('done');
   }
   expect(await termsAndPids()).toEqual(before);
+});
+
+test('a trigger that MySQL cannot replicate is refused, and the status names one that exists', async () => {
+  const leader = cluster.node((await cluster.leader()).node);
+  const follower = cluster.nodes.find((node) => node !== leader) ?? leader;
+  const named = async (): Promise<readonly string[]> =>
+    summarize(await cluster.status(), Date.now())
+      .problems.filter(({ code }) => code === 'refused-schema')
+      .map(({ text }) => text);
+  const trigger =
+    'CREATE TRIGGER shop.undoing BEFORE INSERT ON shop.t FOR EACH ROW CALL undo_row()';
+  await using session = await connectAs(administratorLogin(), follower.readWritePort);
+  await session.query('CREATE PROCEDURE shop.undo_row() BEGIN SAVEPOINT s; ROLLBACK TO s; END');
+  expect(await answerTo(session, trigger)).toMatch(/^PROXY_NOT_REPLICATED: trigger shop.undoing/);
+
+  await using root = await connectRoot(leader);
+  await root.query(trigger);
+  const removal = 'DROP TRIGGER `shop`.`undoing`';
+  await waitFor(async () => expect(await named()).toEqual([expect.stringContaining(removal)]));
+  await session.query(removal);
+  await waitFor(async () => expect(await named()).toEqual([]));
+  await session.query('DROP PROCEDURE shop.undo_row');
 });
 
 test('maintenance statements on a read-only port restart no server', async () => {

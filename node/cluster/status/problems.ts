@@ -36,6 +36,7 @@ const warningCodes = [
   'other',
   'other-options',
   'members-differ',
+  'refused-schema',
   'audit-log',
   'backup-gap',
   'backup-proof',
@@ -267,6 +268,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'account-hosts': {
     advice:
       'Set mysql.clientAddresses on all nodes for accounts with an address or a network, rename accounts with a host name, or change a TLS requirement to REQUIRE SSL (docs/operating/status.md). Then check again:',
+    command: ask('status'),
+  },
+  'refused-schema': {
+    advice:
+      'Until then the nodes can come to differ. Save the definition, and change or remove it on the read-write port (docs/developing/refused-schemas.md). Then check again:',
     command: ask('status'),
   },
   'account-settings': {
