@@ -253,6 +253,8 @@ export const logEvents = {
       'A session may have written to this MySQL with its binlog off. It keeps serving, and all its data is compared with the other nodes.',
     'statement-fills-disk':
       'The statement or session `connectionId` of `user` is ended, because its temporary files would fill the disk.',
+    'statement-rejected':
+      'MySQL has logged a statement from which a replica would get another result, as `reason` says. The primary is restarted, which rolls it back. If `scheduledEvent` ran it, that event is disabled.',
     'statement-wrote-on-replica':
       'The statement `digest` made this read-only server write to its binlog, which costs a restart. This server refuses it for an hour.',
     'temporary-files-not-read':

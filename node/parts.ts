@@ -15,7 +15,7 @@ import type {
   MySqlServer,
 } from '../mysql-bridge/server/mysql-server.ts';
 import { newAddressKey } from '../mysql-bridge/server/process/client-address.ts';
-import { LimitsManager } from '../mysql-bridge/server-state/settings/limits-manager.ts';
+import type { SchemaWatch } from '../mysql-bridge/server/schema/schema-watch.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import type { ConsumerHost } from './admin/consumer-routes.ts';
 import { changeMembers } from './change-members.ts';
@@ -43,6 +43,7 @@ import { NodeGate } from './wiring/gate.ts';
 import { internalUser, knownPasswords } from './wiring/proxy-options.ts';
 import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
 import { buildReplay, type NodeReplay } from './wiring/replay-wiring.ts';
+import { buildSchemaWatch } from './wiring/schema-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
 import { buildSource, type SourceAccess, sourceAccounts } from './wiring/source-wiring.ts';
 import { buildDiskSpaceWatch, buildSpace } from './wiring/space-wiring.ts';
@@ -92,6 +93,7 @@ export class NodeParts {
   readonly #promotion: PromotionCheck;
   readonly #accountWatch: AccountWatch;
   readonly #move: MoveWatch | null;
+  readonly #schemas: SchemaWatch | null;
   readonly #disk: DiskSpaceWatch;
   readonly #space: WriteSpace;
 
@@ -158,6 +160,7 @@ export class NodeParts {
     this.#move = this.#buildMoveWatch();
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
+    this.#schemas = buildSchemaWatch(foundation, this, () => this.#connect());
     shell.accessWatch.followStatements(() => this.verification.newestStatement);
   }
 
@@ -171,6 +174,8 @@ export class NodeParts {
       readHoldings: () => this.bridge.readHoldings(),
       findCommit: (question) => commits.find(question),
       isCommitted: (gtids) => ledger.hasCommitted(gtids),
+      isOrdered: (question) => this.#intake.review?.isOrdered(question) === true,
+      reviewDefinitions: async (question) => (await this.#schemas?.review(question)) ?? null,
       ...keys,
       passwords: knownPasswords(shell.accounts.current),
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
@@ -343,13 +348,6 @@ export class NodeParts {
     const { shell, storage, installation, world } = this.#foundation;
     const { config, logger } = shell;
     const { raft, ledger, timings } = storage;
-    const limits = new LimitsManager({
-      limits: () => this.proxy.admission?.attributes ?? [],
-      recentUserOf: (id) => this.proxy.admission?.recentUserOf(id) ?? null,
-      administrator: config.accounts.administrator?.user,
-      connect: () => this.#connect(),
-      logger,
-    });
     const parts = bridgeParts({
       raft,
       ledger,
@@ -367,12 +365,11 @@ export class NodeParts {
         timings,
         commitRounds: this.proxy.commitRounds,
         flow: this.flow.control,
-        onTransaction: (transaction) => {
-          this.accountChanges.receive(transaction);
-          limits.receive(transaction);
-        },
+        onTransaction: (transaction) => this.accountChanges.receive(transaction),
         onErrantWriter: (connectionId) => this.#statements.wroteOnReplica(connectionId),
+        onRejected: (rejection) => this.#statements.rejected(rejection),
       },
+      rejectedEvents: () => this.#statements.rejectedEvents,
       extraOptions: extraOptions(config),
       dataDirectory: config.dataDirectory,
       otherServers: async () =>
@@ -463,6 +460,7 @@ export class NodeParts {
       check: this.comparison.status,
       verification: this.verification.status,
       lostAccounts: this.#accountWatch.problem,
+      refusedForms: this.#schemas?.problems ?? [],
       space: this.#space.status,
       disk: this.#disk.status,
       snapshots: storage.snapshots.manager.status,

@@ -65,6 +65,7 @@ export interface ShellOptions extends RetireOptions, Pick<ClusterOptions, 'onRes
 export type ProxyBackend = Pick<
   ProxyOptions,
   | 'addressKey'
+  | 'isOrdered'
   | 'admission'
   | 'host'
   | 'areAccountsSettled'

@@ -12,6 +12,7 @@ import { stateFile } from '../base/state-file.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
 import { MySqlExaminer } from '../mysql-bridge/consistency/examine/mysql-examiner.ts';
 import { Replay } from '../mysql-bridge/replication/replay/replay.ts';
+import { Review } from '../mysql-bridge/replication/review/review.ts';
 import type { ScheduledEvents } from '../mysql-bridge/replication/role/bridge-parts.ts';
 import { SourceServer } from '../mysql-bridge/replication/source/source-server.ts';
 import { keepPassword } from '../mysql-bridge/server/accounts/account-mark.ts';
@@ -22,6 +23,7 @@ import { MysqldProcess } from '../mysql-bridge/server/process/mysqld-process.ts'
 import { SchemaWatch } from '../mysql-bridge/server/schema/schema-watch.ts';
 import { EventManager } from '../mysql-bridge/server-state/events/event-manager.ts';
 import { HistogramManager } from '../mysql-bridge/server-state/histograms/histogram-manager.ts';
+import { LimitsManager } from '../mysql-bridge/server-state/settings/limits-manager.ts';
 import { SettingsManager } from '../mysql-bridge/server-state/settings/settings-manager.ts';
 import { WarmingSessions } from '../mysql-bridge/server-state/warming/warming-sessions.ts';
 import { SnapshotDirectory } from '../mysql-bridge/storage/snapshot/snapshot-directory.ts';
@@ -92,7 +94,8 @@ export function systemWorld(clock: Clock): World {
     keepMembers: writeMembersFile,
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
-    createEventManager: (parts) => together(new EventManager(parts), new HistogramManager(parts)),
+    createEventManager: (parts) =>
+      together(new EventManager(parts), new HistogramManager(parts), new LimitsManager(parts)),
     createSettingsManager: (options) => new SettingsManager(options),
     createWarmingSessions: () => new WarmingSessions(),
     createSpaceGuard: (options) => new SpaceGuard(options),
@@ -114,6 +117,7 @@ export function systemWorld(clock: Clock): World {
     openSession: openMysql2Session,
     openDump: (options) => DumpClient.open(options),
     createReplay: (options) => new Replay(options),
+    createReview: (options) => new Review(options),
     createSource: (options) => new SourceServer(options),
     keepServerPassword: ({ dataDirectory }, password) =>
       keepPassword(dataPath(dataDirectory, 'mysql'), password),

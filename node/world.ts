@@ -13,10 +13,12 @@ import type { ServerExaminer } from '../mysql-bridge/consistency/repair/server-e
 import type { RowTransaction } from '../mysql-bridge/consistency/row-repair/row-transaction.ts';
 import type { BinlogFiles } from '../mysql-bridge/replication/cut/binlog-cut.ts';
 import type { BinlogIntakeOptions } from '../mysql-bridge/replication/intake/binlog-intake.ts';
+import type { IntakeReview } from '../mysql-bridge/replication/intake/intake-review.ts';
 import type { CheckpointFiles } from '../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import type { LedgerLimits } from '../mysql-bridge/replication/ledger/ledger-options.ts';
 import type { ReadableLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
 import type { Replay, ReplayOptions } from '../mysql-bridge/replication/replay/replay.ts';
+import type { ReviewOptions } from '../mysql-bridge/replication/review/review.ts';
 import type { ScheduledEvents } from '../mysql-bridge/replication/role/bridge-parts.ts';
 import type {
   SourceServer,
@@ -171,6 +173,8 @@ export interface World {
   readonly createExaminer?: (options: ExaminerOptions) => ServerExaminer;
   /** Without it a server gets the events of the log as they are. */
   readonly createReplay?: (options: ReplayOptions) => Replay;
+  /** Without it the log gets each transaction as MySQL has written it. */
+  readonly createReview?: (options: ReviewOptions) => IntakeReview;
   /** Opens a binlog dump from the node's own MySQL. */
   readonly openDump: NonNullable<BinlogIntakeOptions['openDump']>;
   /** The binlog port. */

@@ -23,6 +23,7 @@ export const importOrder: readonly string[] = [
     'storage/space',
     'replication/flow',
     'replication/replay',
+    'replication/review',
     'server-state/events',
     'server-state/histograms',
     'server-state/settings',

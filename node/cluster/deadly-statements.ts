@@ -5,6 +5,8 @@ import { type SuspectStatement, suspectsMax } from './status/suspect-statement.t
 export const deathsMax = 2;
 /** How long a statement stays refused. The cause of the crashes may have been fixed by then. */
 export const refusedMs: number = 10 * 60 * 1000;
+/** A statement that had to be rolled back costs a failover again, until somebody changes it. */
+const rejectedMs = 60 * 60 * 1000;
 
 /**
  * Tracks statements that may crash MySQL (queries of death). A suspect that later completes on any
@@ -32,6 +34,16 @@ export class DeadlyStatements {
       }),
       nowMs,
     );
+  }
+
+  /** Records a statement that is rolled back. One that may pass next time gets a second try. */
+  rejected(
+    digest: string,
+    { reason, isCertain }: { readonly reason: string; readonly isCertain: boolean },
+    nowMs: number,
+  ): void {
+    const deaths = (this.#suspects.get(digest)?.deaths ?? 0) + (isCertain ? deathsMax : 1);
+    this.merge([{ digest, deaths, diedMs: nowMs, rejection: reason }], nowMs);
   }
 
   /** Merges the suspects that another node reports. */
@@ -62,6 +74,6 @@ export class DeadlyStatements {
   }
 }
 
-function isRecent({ diedMs }: SuspectStatement, nowMs: number): boolean {
-  return nowMs - diedMs < refusedMs;
+function isRecent({ diedMs, rejection }: SuspectStatement, nowMs: number): boolean {
+  return nowMs - diedMs < (rejection === undefined ? refusedMs : rejectedMs);
 }

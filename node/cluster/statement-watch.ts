@@ -3,6 +3,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import type { Logger } from '../../base/logger.ts';
 import { schedule } from '../../base/scheduler.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
+import type { Rejection } from '../../mysql-bridge/replication/intake/intake-review.ts';
 import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { StatementCrashEvent } from '../../proxy/options.ts';
@@ -23,6 +24,8 @@ const gatherMs = 5;
 /** A disk that hangs must not hide the suspects from the next leader. */
 const reportMsMax = scaledDeadline(100);
 const cutsMax = 10_000;
+/** All commits wait while the session of a rejected statement reports it. */
+const rejectMsMax = scaledDeadline(1000);
 
 interface CutStatement {
   readonly digest: string;
@@ -41,7 +44,7 @@ export interface StatementWatchOptions {
   readonly logger: Logger;
   readonly server: Pick<MySqlServer, 'crashedConnection' | 'onCrash'>;
   /** The proxy's sessions report and refuse statements. */
-  readonly proxy: Pick<NodeProxy, 'setSuspects' | 'awaitWorkers'>;
+  readonly proxy: Pick<NodeProxy, 'setSuspects' | 'awaitWorkers' | 'announceKill'>;
   /** Suspects go to all other nodes, because a client may retry on any of them. */
   readonly peers: Pick<Peers, 'broadcastStatements' | 'suspectsOf'>;
   /** Whether this node has given up its server, and waits for the process to end. */
@@ -51,7 +54,7 @@ export interface StatementWatchOptions {
 /**
  * Finds the statements that were running when this node's MySQL crashed, and refuses those that
  * were running at two crashes in the cluster. If MySQL's crash report names a connection, only its
- * statement counts.
+ * statement counts. A statement that this node has had to roll back is refused at once.
  *
  * A leader whose MySQL crashes hands over before it knows what was running, so its report may reach
  * the successor too late. The successor therefore asks for it before it serves.
@@ -120,8 +123,7 @@ export class StatementWatch {
   /** Receives a report from a session of this node. */
   receive({ kind, digest, connectionId = null }: StatementCrashEvent): void {
     if (kind === 'ended') {
-      this.#clear(digest);
-      this.#options.peers.broadcastStatements({ kind: 'allow', digest });
+      this.#allowEverywhere(digest);
       return;
     }
     const atMs = this.#options.clock.monotonicMs();
@@ -131,6 +133,34 @@ export class StatementWatch {
     }
     if (this.#cuts.length < cutsMax) this.#cuts.push({ digest, connectionId, atMs });
   }
+
+  /**
+   * Tells the client, and has all nodes refuse its command before the server is given up. Never
+   * rejects.
+   */
+  async rejected(rejection: Rejection): Promise<void> {
+    const { clock, peers, proxy } = this.#options;
+    const { connectionId, reason, event } = rejection;
+    const sinceMs = clock.monotonicMs();
+    // The session ends, and reports its statement as cut off.
+    const announced = proxy.announceKill(connectionId, { rejection: reason });
+    await withinDeadline(announced, rejectMsMax, clock);
+    const cut = this.#cuts.find((one) => one.connectionId === connectionId && one.atMs >= sinceMs);
+    const digest = event === null ? cut?.digest : eventDigest(event);
+    if (digest === undefined) return;
+    this.#deadly.rejected(digest, rejection, clock.wallMs());
+    this.#publish();
+    const suspects = this.#deadly.all.filter((suspect) => suspect.digest === digest);
+    peers.broadcastStatements({ kind: 'suspects', suspects });
+  }
+
+  /** The scheduled events that the next primary must disable. It then removes each from here. */
+  readonly rejectedEvents = {
+    has: (name: string): boolean => this.refused.some(({ digest }) => digest === eventDigest(name)),
+    delete: (name: string): void => {
+      if (this.rejectedEvents.has(name)) this.#allowEverywhere(eventDigest(name));
+    },
+  };
 
   /** This connection has written to the binlog of the read-only server, which is now restarted. */
   wroteOnReplica(connectionId: number): void {
@@ -189,6 +219,11 @@ export class StatementWatch {
     else this.#merge(request.suspects);
   }
 
+  #allowEverywhere(digest: string): void {
+    this.#clear(digest);
+    this.#options.peers.broadcastStatements({ kind: 'allow', digest });
+  }
+
   #clear(digest: string): void {
     const wasWriter = this.#writers.allow(digest);
     if (this.#deadly.clear(digest) || wasWriter) this.#publish();
@@ -204,8 +239,17 @@ export class StatementWatch {
     const { clock, proxy } = this.#options;
     const writers = this.#writers.refused(clock.monotonicMs());
     proxy.setSuspects([
-      ...this.#deadly.all.map(({ digest }) => ({ digest, isRefused: refused.has(digest) })),
+      ...this.#deadly.all.map(({ digest, rejection }) => ({
+        digest,
+        rejection,
+        isRefused: refused.has(digest),
+      })),
       ...writers.map((digest) => ({ digest, isRefused: true, writesOnReplica: true })),
     ]);
   }
+}
+
+/** No statement has this digest. */
+function eventDigest(quotedName: string): string {
+  return `event ${quotedName}`;
 }

@@ -8,6 +8,7 @@ import {
   type BinlogIntakeOptions,
 } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
 import { BinlogWriteBack } from '../../mysql-bridge/replication/intake/binlog-write-back.ts';
+import type { IntakeReview } from '../../mysql-bridge/replication/intake/intake-review.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { LogWalk } from '../../mysql-bridge/replication/ledger/log-walk.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
@@ -19,6 +20,9 @@ import type {
   MySqlInstallation,
   MySqlServer,
 } from '../../mysql-bridge/server/mysql-server.ts';
+import { hasLowerCaseNames } from '../../mysql-bridge/server/options/option-names.ts';
+import type { EventManagerParts } from '../../mysql-bridge/server-state/events/event-manager.ts';
+import { restoreLimits } from '../../mysql-bridge/server-state/settings/limits-manager.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
@@ -26,6 +30,7 @@ import type { World } from '../world.ts';
 /** The binlog reader of the running mysqld. The binlog port sends its format description. */
 export interface IntakeHolder {
   current: BinlogIntake | null;
+  review?: IntakeReview | undefined;
 }
 
 export interface BridgeWiring extends CheckReporting {
@@ -46,13 +51,14 @@ export interface BridgeWiring extends CheckReporting {
     | 'sizes'
     | 'createEventManager'
     | 'createExaminer'
+    | 'createReview'
   >;
   readonly logger: Logger;
   readonly intake: IntakeHolder;
   /** The optional observers of the binlog reader. */
   readonly listeners: Pick<
     BinlogIntakeOptions,
-    'timings' | 'commitRounds' | 'flow' | 'onErrantWriter' | 'onTransaction'
+    'timings' | 'commitRounds' | 'flow' | 'onErrantWriter' | 'onTransaction' | 'onRejected'
   >;
   /** The user's `mysql.options`. */
   readonly extraOptions?: Readonly<Record<string, string>>;
@@ -62,6 +68,7 @@ export interface BridgeWiring extends CheckReporting {
   readonly records?: RepairRecords | null;
   readonly newestStatement?: () => number;
   readonly onRefusal?: () => void;
+  readonly rejectedEvents?: () => EventManagerParts['rejected'];
   readonly compareAll?: BridgeParts['compareAll'];
   readonly copies?: BridgeParts['copies'];
   readonly dumpServerId: number;
@@ -71,7 +78,7 @@ export interface BridgeWiring extends CheckReporting {
 /** Builds the components that the bridge between Raft and MySQL works with. */
 export function bridgeParts(wiring: BridgeWiring): BridgeParts {
   const { raft, ledger, server, account, world, logger, checks, intake } = wiring;
-  const { clock, openSession, openDump, files, sizes, createEventManager } = world;
+  const { clock, openSession, files, createEventManager } = world;
   const connect = (): SqlConnection =>
     new SqlConnection(
       { ...account, endpoint: { kind: 'port', port: server.adminPort } },
@@ -107,26 +114,19 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
         openSession,
       }),
     createIntake: () => {
-      intake.current = new BinlogIntake({
-        socketPath: server.socketPath,
-        account,
-        serverId: wiring.dumpServerId,
-        replicaUuid: wiring.dumpUuid,
-        raft,
-        isLogged: (gtid) => ledger.hasTransaction(gtid),
-        clock,
-        logger,
-        openDump,
-        ...(sizes !== undefined && { fragmentBytesMax: sizes.fragmentBytesMax }),
-        ...(files === undefined && {
-          writeBack: BinlogWriteBack.inDirectory(server.dataDirectory),
-        }),
-        ...wiring.listeners,
-      });
+      intake.current = buildIntake(wiring, connect);
       return intake.current;
     },
     ...(createEventManager !== undefined && {
-      createEventManager: () => createEventManager({ connect, log: raft, clock, logger, checks }),
+      createEventManager: () =>
+        createEventManager({
+          connect,
+          log: raft,
+          clock,
+          logger,
+          checks,
+          rejected: wiring.rejectedEvents?.(),
+        }),
     }),
     checks,
     otherServers: wiring.otherServers,
@@ -149,4 +149,31 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
       return cut.kind === 'cut' ? cut.gtids : [];
     },
   };
+}
+
+function buildIntake(wiring: BridgeWiring, connect: () => SqlConnection): BinlogIntake {
+  const { raft, ledger, server, account, world, logger } = wiring;
+  const { clock, openDump, files, sizes } = world;
+  const ignoresCase = hasLowerCaseNames(wiring.extraOptions ?? {});
+  wiring.intake.review = world.createReview?.({
+    connect,
+    ignoresCase,
+    restoreLimits: (remedy, id) => restoreLimits({ connect, logger }, remedy, id),
+    clock,
+  });
+  return new BinlogIntake({
+    socketPath: server.socketPath,
+    account,
+    serverId: wiring.dumpServerId,
+    replicaUuid: wiring.dumpUuid,
+    raft,
+    isLogged: (gtid) => ledger.hasTransaction(gtid),
+    clock,
+    logger,
+    openDump,
+    review: wiring.intake.review,
+    ...(sizes !== undefined && { fragmentBytesMax: sizes.fragmentBytesMax }),
+    ...(files === undefined && { writeBack: BinlogWriteBack.inDirectory(server.dataDirectory) }),
+    ...wiring.listeners,
+  });
 }

@@ -7,7 +7,10 @@ import type { SourceServerOptions } from '../../mysql-bridge/replication/source/
 import { requiresTls } from '../../mysql-bridge/server/config/login-policy.ts';
 import { defaultTuning } from '../../mysql-bridge/server/config/server-config.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
-import { chosenOptions } from '../../mysql-bridge/server/options/option-names.ts';
+import {
+  chosenOptions,
+  hasLowerCaseNames,
+} from '../../mysql-bridge/server/options/option-names.ts';
 import { WayBackFeed } from '../changes/move/way-back-feed.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -89,7 +92,7 @@ function chosenVariablesOf(config: NodeConfig): Readonly<Record<string, string>>
   const isFull = /^[f1]/i.test(chosen.get('binlog_row_metadata') ?? 'FULL');
   return {
     binlog_row_metadata: isFull ? 'FULL' : 'MINIMAL',
-    lower_case_table_names: (chosen.get('lower_case_table_names') ?? '0') === '0' ? '0' : '1',
+    lower_case_table_names: hasLowerCaseNames(extraOptions(config)) ? '1' : '0',
   };
 }
 

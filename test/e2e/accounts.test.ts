@@ -117,6 +117,12 @@ test('only an administrator changes the limits of an account', async () => {
     await eventually(async () => logged('account-settings-restored')[round] ?? null, sql, 60_000);
     expect(await runningOf('reports')).toBe('3');
   }
+
+  await using author = await connect(loginOf('reports'));
+  await author.query(`CREATE PROCEDURE lift() BEGIN ${hidden}; END`);
+  await administer('CALL shop.lift()').catch(() => undefined);
+  await eventually(async () => logged('account-settings-restored')[2] ?? null, 'it is restored');
+  expect(await runningOf('reports')).toBe('3');
 });
 
 test('pools of an account made by CREATE USER see no error in two switchovers', async () => {

@@ -120,6 +120,7 @@ export async function startFedPair() {
     decisions,
     replaced,
     source,
+    primary,
     onPrimary,
     onReplica,
     version,

@@ -136,6 +136,9 @@ export const twinsOfRows: Readonly<Record<string, readonly Twin[]>> = {
   'MySQL could commit what the log lacks, or no longer sends its binlog to the node': [
     twin(['flush-logs', 0], ['write-on-replica', 0], fence, 1000),
   ],
+  'a stored program has run a statement that must be rolled back': [
+    twin(['slow-review', 3000], ['rejected-statement', 0], fence, 2000),
+  ],
   'MySQL has transactions that the log lacks, or its GTIDs were reset': [
     {
       ...twin(['write-on-replica', 0], ['reset-binlog', 0], rebuild, 3000),

@@ -1,3 +1,5 @@
+import type { TableName } from '../sql/table-sql.ts';
+
 /** What the proxy asks its node before it sends a command that defines tables or programs. */
 export interface DefinitionQuestion {
   /** The session's connection, whose default schema applies. */
@@ -7,3 +9,17 @@ export interface DefinitionQuestion {
   /** The definitions, and any USE between them, with one character for each byte. */
   readonly statements: readonly string[];
 }
+
+/** Asks the node whether all copies of a table have their rows in one order. */
+export interface NumberingQuestion {
+  readonly connectionId: number;
+  /** What the session has found in the table, whose rows it is about to number. */
+  readonly numbering: {
+    readonly table: TableName;
+    readonly hasKey: boolean;
+    /** The session has seen this while no other could write. */
+    readonly hasOneRowAtMost: boolean;
+  };
+}
+
+export type NodeQuestion = DefinitionQuestion | NumberingQuestion;

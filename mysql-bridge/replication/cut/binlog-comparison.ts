@@ -1,5 +1,6 @@
 import { bytesEqual } from '../../../base/bytes.ts';
 import type { ScannedTransaction } from '../../formats/binlog/binlog-file-scan.ts';
+import { afterCompletion } from '../../formats/binlog/completed-transaction.ts';
 import { formatGtid, type Gtid } from '../../formats/binlog/gtid.ts';
 import type { CutSource } from './saved-cuts.ts';
 
@@ -23,7 +24,7 @@ const windowBytes = 256 * 1024;
 /**
  * Compares the committed transactions of a binlog file with those of the same GTIDs in the log,
  * byte by byte and in order. Comparing GTIDs is not enough, because a server reuses them after a
- * reset.
+ * reset. One statement may differ, if the leader has completed it.
  */
 export class BinlogComparison {
   readonly #file: CutSource;
@@ -60,10 +61,13 @@ export class BinlogComparison {
     if (logged.kind === 'compacted') return null;
     if (logged.kind === 'out-of-order') return isElsewhere;
     let at = Number(start);
-    for await (const chunk of logged.events) {
+    for await (const whole of logged.events) {
+      const head = at === Number(start) ? await this.#read(at, whole.length) : null;
+      const after = head && !bytesEqual(head, whole) ? afterCompletion(whole, head) : null;
+      const chunk = whole.subarray(after?.logged);
+      at += after?.written ?? 0;
       if (at + chunk.length > Number(end)) return isSomethingElse;
-      const here = await this.#read(at, chunk.length);
-      if (!bytesEqual(here, chunk)) return isSomethingElse;
+      if (!bytesEqual(await this.#read(at, chunk.length), chunk)) return isSomethingElse;
       at += chunk.length;
     }
     return at === Number(end) ? null : isSomethingElse;

@@ -23,7 +23,9 @@ import type { BinlogWriteBack } from './binlog-write-back.ts';
 import type { IntakeTimings } from './commit-timings.ts';
 import { Gathering } from './gathering.ts';
 import type { Intake } from './intake.ts';
+import type { IntakeReview, Rejection } from './intake-review.ts';
 import { ProposalOutbox, type ProposedTransaction } from './proposal-outbox.ts';
+import { ReviewedTransaction, type VerdictListeners } from './reviewed-transaction.ts';
 import { UnackedTransactions } from './unacked-transactions.ts';
 
 export interface BinlogIntakeOptions {
@@ -47,6 +49,10 @@ export interface BinlogIntakeOptions {
   readonly timings?: IntakeTimings;
   readonly commitRounds?: IntakeRounds;
   readonly flow?: IntakeFlow;
+  /** Without it every transaction is proposed as it is. The intake closes it. */
+  readonly review?: IntakeReview | undefined;
+  /** Is awaited before the server is given up, which rolls the statement back. Never rejects. */
+  readonly onRejected?: (rejection: Rejection) => Promise<void>;
   readonly writeBack?: Pick<BinlogWriteBack, 'acked'>;
   /** Gets each transaction of a primary before it is acknowledged. */
   readonly onTransaction?: (transaction: ReceivedTransaction) => void;
@@ -116,6 +122,7 @@ type Mode =
  * to a replica too, and sends no acks there, so that an errant write cannot commit.
  */
 export class BinlogIntake implements Intake {
+  hasCompleted = false;
   readonly #options: BinlogIntakeOptions;
   readonly #assembler: TransactionAssembler;
   #client: Dump | null = null;
@@ -133,10 +140,19 @@ export class BinlogIntake implements Intake {
   readonly #unacked = new UnackedTransactions();
   readonly #gathering = new Gathering();
   #firstPayload: Uint8Array = new Uint8Array(0);
+  /** The current transaction, unless it has passed the review at once. */
+  #reviewed: ReviewedTransaction | null = null;
   #isHoldingAcks = false;
   /** The newest ack that `holdAcks` has withheld. It covers all earlier ones. */
   #heldAck: BinlogPosition | null = null;
   readonly #wake = (): void => this.#flush();
+  readonly #verdictListeners: VerdictListeners = {
+    wake: this.#wake,
+    complete: () => {
+      this.hasCompleted = true;
+    },
+    reject: (rejection) => void this.#rollBack(rejection),
+  };
 
   constructor(options: BinlogIntakeOptions) {
     this.#options = options;
@@ -236,6 +252,7 @@ export class BinlogIntake implements Intake {
     const { raft, commitRounds } = this.#options;
     const inTerm = termOf(term);
     this.#options.timings?.begin();
+    this.#options.review?.begin();
     this.#mode = {
       kind: 'propose',
       term,
@@ -262,6 +279,7 @@ export class BinlogIntake implements Intake {
   close(): void {
     this.#isClosed = true;
     this.#mode = { kind: 'shut' };
+    this.#options.review?.close();
     for (const unsubscribe of this.#subscriptions) unsubscribe();
     this.#client?.close().catch(() => undefined);
     this.#client = null;
@@ -310,8 +328,23 @@ export class BinlogIntake implements Intake {
       return;
     }
     if (isFinal) this.#proposedGtids.add(gtid);
-    if (fragment === 0) this.#firstPayload = encoded;
-    outbox.add(encoded, fragment === 0 ? this.#options.flow?.hold(payload, this.#wake) : null);
+    const { flow, review } = this.#options;
+    const verdict = review?.take(payload) ?? null;
+    if (fragment === 0) {
+      this.#firstPayload = encoded;
+      this.#reviewed = verdict && new ReviewedTransaction(payload, verdict, this.#verdictListeners);
+    }
+    outbox.add(encoded, fragment === 0 ? flow?.hold(payload, this.#wake) : null, this.#reviewed);
+  }
+
+  /** The transaction stays in the outbox, and holds back all later ones, until the server ends. */
+  async #rollBack(rejection: Rejection): Promise<void> {
+    const { connectionId, reason, event: scheduledEvent } = rejection;
+    this.#options.logger.warn('statement-rejected', { connectionId, reason, scheduledEvent });
+    await this.#options.onRejected?.(rejection);
+    if (this.#isClosed) return;
+    this.close();
+    this.#onLost(`a statement must be rolled back: ${reason}`);
   }
 
   #endTransaction(outbox: ProposalOutbox, effect: TransactionReceivedEffect): void {

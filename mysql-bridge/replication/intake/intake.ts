@@ -18,14 +18,16 @@ export interface Intake {
   readonly isWaitingForLog: boolean;
   /** The end position of the last transaction received for proposal; null if there was none. */
   readonly receivedEnd: BinlogPosition | null;
+  /** The log has a transaction of this server with other bytes than its binlog. */
+  readonly hasCompleted?: boolean;
   /**
    * Returns a transaction of `executed` that this node has not acked, or null. `executed` must have
    * been read before this call.
    */
   passedWithoutAck(executed: GtidSet): Gtid | null;
   /**
-   * Reports a connection that is permanently lost, or a stream that cannot be parsed. The server
-   * can then no longer commit.
+   * Reports a connection that is permanently lost, a stream that cannot be parsed, or a statement
+   * that must be rolled back. The server can then no longer commit.
    */
   onLost(listener: (reason: string) => void): void;
   /** A transaction arrived while not proposing. It waits for an ack it will never get. */

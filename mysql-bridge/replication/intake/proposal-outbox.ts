@@ -13,8 +13,15 @@ export interface TransactionEnd {
   readonly connectionId: number;
 }
 
+/** Returns the payload to propose in place of this one, or null while it must wait. */
+interface Reviewed {
+  released(encoded: Uint8Array): Uint8Array | null;
+}
+
 interface Waiting {
-  readonly encoded: Uint8Array;
+  encoded: Uint8Array;
+  /** Null if `encoded` is what will be proposed. */
+  review: Reviewed | null;
   end: TransactionEnd | null;
   /** Null if nothing holds this payload back, or not any more. */
   mayGo: (() => boolean) | null;
@@ -28,7 +35,7 @@ export interface ProposedTransaction extends TransactionEnd {
 
 export type FlushOutcome =
   | { readonly kind: 'empty' }
-  /** Raft has too much in flight, or flow control holds a transaction back. */
+  /** Raft has too much in flight, or flow control or the review holds one back. */
   | { readonly kind: 'waiting' }
   /**
    * This node does not lead, hands leadership over, or leads in another term: nothing more may be
@@ -66,9 +73,16 @@ export class ProposalOutbox {
     return this.#waiting.filter((each) => each.end !== null).length;
   }
 
-  /** This payload and all later ones wait until `mayGo` has returned true once. */
-  add(encoded: Uint8Array, mayGo: (() => boolean) | null = null): void {
-    this.#waiting.push({ encoded, end: null, mayGo });
+  /**
+   * This payload and all later ones wait until `review` has released it, and `mayGo` has returned
+   * true once.
+   */
+  add(
+    encoded: Uint8Array,
+    mayGo: (() => boolean) | null = null,
+    review: Reviewed | null = null,
+  ): void {
+    this.#waiting.push({ encoded, review, end: null, mayGo });
     this.#bytes += encoded.length;
   }
 
@@ -157,6 +171,7 @@ export class ProposalOutbox {
     let length = 0;
     let wholeLength = 0;
     for (const each of this.#waiting) {
+      if (each.review !== null && !this.#release(each, each.review)) break;
       bytes += each.encoded.length;
       if (length === batchPayloadsMax || (length > 0 && bytes > batchBytesMax)) break;
       if (each.mayGo?.() === false) break;
@@ -165,5 +180,14 @@ export class ProposalOutbox {
       if (each.end !== null) wholeLength = length;
     }
     return this.#waiting.slice(0, wholeLength || length);
+  }
+
+  #release(waiting: Waiting, review: Reviewed): boolean {
+    const encoded = review.released(waiting.encoded);
+    if (encoded === null) return false;
+    this.#bytes += encoded.length - waiting.encoded.length;
+    waiting.encoded = encoded;
+    waiting.review = null;
+    return true;
   }
 }

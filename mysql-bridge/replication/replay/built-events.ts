@@ -124,6 +124,10 @@ export function withZone(statement: Buffer, zone: string): Uint8Array {
   return queryEvent(statement, null, [[StatusCode.timeZone, zoneValue(zone)]]);
 }
 
+export function withInvoker(statement: Buffer, invoker: Uint8Array): Uint8Array {
+  return queryEvent(statement, null, [[StatusCode.invoker, invoker]]);
+}
+
 /** A copy of a QUERY event with some other settings, and with other SQL unless that is null. */
 function queryEvent(
   like: Buffer,

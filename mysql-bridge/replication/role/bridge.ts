@@ -288,6 +288,7 @@ export class Bridge {
     if (this.#isClosed) return;
     // A shutdown during START REPLICA can hang.
     if (this.state.kind === 'joining') await this.#untilJoined();
+    if (this.state.kind === 'replica') await this.#server.rotateAfterCompletions();
     const canStopGracefully = await this.#quiesceForStop();
     this.#isClosed = true;
     this.#reason = 'this node is stopping';
@@ -336,6 +337,7 @@ export class Bridge {
     try {
       await gate.holdStatements({ deadlineMs: quiesceForStopMs });
       await admin.setWritable(false, { timeoutMs: quiesceForStopMs });
+      await this.#server.rotateAfterCompletions();
       // The server may have been fenced meanwhile. Then `unackedCount` no longer includes its
       // waiting transactions.
       const isSame = this.#machine.state === state && this.#server.admin === admin;

@@ -1,5 +1,6 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
@@ -193,6 +194,11 @@ export class ConnectedServer {
     }
     this.#durable = { index: appliedIndex, admin };
     return true;
+  }
+
+  /** Leaves the next cut a newest binlog file that equals the log byte by byte. Never rejects. */
+  async rotateAfterCompletions(): Promise<void> {
+    if (this.#intake?.hasCompleted === true) await this.#admin?.syncToDisk().catch(endOnAssertion);
   }
 
   /** Reports to Raft the applied index that corresponds to these GTIDs. */

@@ -11,6 +11,7 @@ import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { readQueryStatus } from '../../formats/binlog/query-status.ts';
 import type { QueryEvent } from '../../formats/binlog/statement-events.ts';
 import type { ReadableLog } from '../../replication/ledger/log-reader.ts';
+import { quotedEventName } from '../../replication/review/running-event.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import { EventCatalog } from './event-catalog.ts';
 import { type EventStatement, type EventStatus, readEventStatement } from './event-statement.ts';
@@ -26,6 +27,8 @@ import { readBackwards } from './log-tail.ts';
 export interface EventManagerParts extends CheckReporting {
   readonly connect: () => SqlConnection;
   readonly log: ReadableLog;
+  /** The events, by `quotedEventName`, that have run a statement which had to be rolled back. */
+  readonly rejected?: { has(name: string): boolean; delete(name: string): void } | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -38,6 +41,7 @@ const resumeDeadlineMs = scaledDeadline(5000);
 
 const reasons = {
   unknown: 'it is not known whether it was enabled on the former primary',
+  rejected: 'it ran a statement that had to be rolled back, and each run would cost a failover',
   overdue: 'it was due before the change of primary, and may have run already',
 } as const;
 
@@ -119,16 +123,18 @@ export class EventManager {
   }
 
   async #resumeOne(event: ScheduledEvent, history: EventHistory): Promise<void> {
-    const { logger } = this.#parts;
+    const { logger, rejected } = this.#parts;
     const name = `${event.schema}.${event.name}`;
-    const former = formerStatus(event, history);
-    if (former === 'unknown' || former === 'overdue')
+    const quoted = quotedEventName(event.schema, event.name);
+    const former = rejected?.has(quoted) ? 'rejected' : formerStatus(event, history);
+    if (former === 'unknown' || former === 'overdue' || former === 'rejected')
       logger.warn('event-left-off', { name, reason: reasons[former] });
     if (former === 'unknown' || former === 'REPLICA_SIDE_DISABLED' || former === event.status)
       return;
-    const status = former === 'overdue' ? 'DISABLED' : former;
+    const status = former === 'ENABLED' ? former : 'DISABLED';
     try {
       await this.#catalog.setStatus(event, status);
+      rejected?.delete(quoted);
       logger.info('event-resumed', { name, status });
     } catch (thrown) {
       if (codeOf(thrown) !== 'MYSQL_STATEMENT_FAILED') throw thrown;

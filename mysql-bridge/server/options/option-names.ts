@@ -25,6 +25,11 @@ export function chosenOptions(
   );
 }
 
+/** Whether the server stores and compares the names of tables in lower case. */
+export function hasLowerCaseNames(extraOptions: Parameters<typeof chosenOptions>[0]): boolean {
+  return (chosenOptions(extraOptions).get('lower_case_table_names') ?? '0') !== '0';
+}
+
 /** MySQL reads a switch without a value as ON, and a value that it does not know as OFF. */
 export function isSwitchedOn(value: string): boolean {
   return /^(?:on|true|1|)$/i.test(value.trim());

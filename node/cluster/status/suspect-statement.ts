@@ -6,6 +6,8 @@ export interface SuspectStatement {
   readonly deaths: number;
   /** The wall-clock time of the latest such crash. */
   readonly diedMs: number;
+  /** Why the statement had to be rolled back, if the node itself has ended MySQL for it. */
+  readonly rejection?: string;
 }
 
 /** What a node or an operator reports about suspect statements. */
@@ -36,7 +38,8 @@ function isSuspect(value: unknown): value is SuspectStatement {
   if (typeof value !== 'object' || value === null) return false;
   if (!('digest' in value && 'deaths' in value && 'diedMs' in value)) return false;
   const isCounted = Number.isSafeInteger(value.deaths) && Number.isFinite(value.diedMs);
-  return isDigest(value.digest) && isCounted;
+  const hasReason = !('rejection' in value) || typeof value.rejection === 'string';
+  return isDigest(value.digest) && isCounted && hasReason;
 }
 
 function isDigest(value: unknown): value is string {

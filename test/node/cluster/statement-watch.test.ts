@@ -21,7 +21,7 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
   const reported: StatementRequest[] = [];
   const published: (readonly SuspectDigest[])[] = [];
   let crashed: () => void = () => undefined;
-  const watch = new StatementWatch({
+  const watch: StatementWatch = new StatementWatch({
     clock,
     logger: silentLogger,
     server: {
@@ -34,6 +34,8 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
     proxy: {
       setSuspects: (suspects) => void published.push(suspects),
       awaitWorkers: () => local.workersAnswer,
+      announceKill: (connectionId) =>
+        Promise.resolve(watch.receive({ kind: 'cut', digest, connectionId })),
     },
     isFencing: () => local.isFencing,
     peers: { broadcastStatements: (request) => void reported.push(request), suspectsOf },
@@ -141,4 +143,33 @@ test('a node that is elected because its leader fell silent does not wait for th
     watch.observeRaft({ role, leaderId: null });
 
   await expect(watch.inherited).resolves.toBeUndefined();
+});
+
+const rejection = { connectionId: 7, reason: 'it differs', isCertain: true, event: null };
+
+test('a command that was rolled back is refused at once on all nodes, for an hour', async () => {
+  const { clock, published, reported, watch } = node();
+  await watch.rejected(rejection);
+  expect(published.at(-1)).toEqual([{ digest, isRefused: true, rejection: 'it differs' }]);
+  expect(reported).toMatchObject([{ suspects: [{ digest, rejection: 'it differs' }] }]);
+  clock.advance(59 * 60_000);
+  expect(watch.refused).toHaveLength(1);
+  clock.advance(2 * 60_000);
+  expect(watch.refused).toEqual([]);
+});
+
+test('a command that was rolled back for lack of an answer gets one more try', async () => {
+  const { watch } = node();
+  await watch.rejected({ ...rejection, isCertain: false });
+  expect(watch.refused).toEqual([]);
+  await watch.rejected({ ...rejection, isCertain: false });
+  expect(watch.refused).toMatchObject([{ digest }]);
+});
+
+test('an event that was rolled back is remembered until a primary has disabled it', async () => {
+  const { reported, watch } = node();
+  await watch.rejected({ ...rejection, event: '`shop`.`e`' });
+  expect(watch.rejectedEvents.has('`shop`.`e`')).toBe(true);
+  watch.rejectedEvents.delete('`shop`.`e`');
+  expect([watch.refused, reported.at(-1)?.kind]).toEqual([[], 'allow']);
 });

@@ -18,6 +18,7 @@ import { rejections } from './disturbances.ts';
 import { faultKinds, sequenceKinds } from './faults.ts';
 import { flowFaultKinds } from './flow-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
+import { reviewFaults } from './sim-review.ts';
 import type { NodeSettings } from './sim-world.ts';
 import { placementOf } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
@@ -119,7 +120,11 @@ export function drawClusterPlan(scenario: string, seed: number, overrides: PlanO
     oneRunIn: 5,
     everyMs: [5_000, 15_000],
   });
-  return isFromTheStart ? fromTheStart(rejected) : rejected;
+  const reviewed = withSometimes(rejected, random, Object.keys(reviewFaults), {
+    oneRunIn: 6,
+    everyMs: [6_000, 20_000],
+  });
+  return isFromTheStart ? fromTheStart(reviewed) : reviewed;
 }
 
 /** Most clusters have no standing snapshots. Some begin before `upgrade --finish`. */

@@ -6,6 +6,7 @@ import { disturbances, leaderFaults, rejections } from './disturbances.ts';
 import { type FaultTable, strikeOf } from './fault-table.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
+import { reviewFaults } from './sim-review.ts';
 
 interface HangFaultContext {
   readonly cluster: SimCluster;
@@ -55,5 +56,5 @@ export const passingHangKinds: readonly string[] = Object.keys(passing);
 export const primaryHangKinds: readonly string[] = Object.keys(ofPrimary);
 
 export function strikeHang(kind: string, context: HangFaultContext): boolean {
-  return strikeOf({ ...passing, ...ofPrimary, ...rejections, ...aimedFaults }, kind, context);
+  return strikeOf({ ...passing, ...ofPrimary, ...rejections, ...aimedFaults, ...reviewFaults }, kind, context);
 }

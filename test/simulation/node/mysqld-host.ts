@@ -17,6 +17,7 @@ import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 import { type DataFlaws, flawsAfter, noFlaws } from './data-flaws.ts';
 import { MarkFile } from './mark-file.ts';
 import type { Ailments, OwnExit } from './server-ailments.ts';
+import type { PlannedReview } from './sim-review.ts';
 
 /** The callbacks of one connection to a server. */
 export interface ServerSessionEvents {
@@ -151,6 +152,7 @@ export class MysqldHost {
   /** Set if the last process has ended by itself. */
   ownExit: OwnExit | null = null;
   rowRepairs = 0;
+  nextReview: PlannedReview | null = null;
 
   constructor(options: MysqldHostOptions) {
     this.#options = options;

@@ -29,6 +29,7 @@ import type { MysqldHost } from './mysqld-host.ts';
 import { writeDurably } from './sim-copy.ts';
 import { type DumpConnections, type DumpObserver, SimDump } from './sim-dump.ts';
 import { simExaminer } from './sim-examiner.ts';
+import { simReview } from './sim-review.ts';
 import { SimRowTransaction } from './sim-row-transaction.ts';
 import { SimServer } from './sim-server.ts';
 import type { SimSnapshotStorageOptions } from './sim-snapshot-storage.ts';
@@ -153,6 +154,7 @@ export function simWorld(options: SimWorldOptions): World {
       new SimSnapshotStorage({ ...options.snapshotStorage, ...snapshots, process, mysqld }),
     stateFile: (path) => simStateFile(options, path),
     createExaminer: () => simExaminer(process, mysqld, simStateFile(options, 'damage.json')),
+    createReview: () => simReview(process, mysqld),
     comparedNode: (id, session) => link.comparedNode(id, session),
     openRowTransaction: () => new SimRowTransaction(process, mysqld),
     openSession: adminSessions({ process, connections: wires.admin, server }),

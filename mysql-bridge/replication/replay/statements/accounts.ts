@@ -40,8 +40,8 @@ function withQuotedTlsValues(statement: LoggedSql): LoggedSql {
 }
 
 /**
- * MySQL 8 logs an empty password as IDENTIFIED WITH alone, which also expires the password. The
- * proxy marks an empty password by naming its account twice (`proxy/core/guard/empty-password.ts`).
+ * MySQL 8 logs an empty password as IDENTIFIED WITH alone, which also expires the password. Logs
+ * and backups of 0.7.0 and earlier mark an empty password by naming its account twice.
  */
 function withEmptyPasswords(statement: LoggedSql): LoggedSql {
   if (!statement.text.startsWith('ALTER')) return statement;

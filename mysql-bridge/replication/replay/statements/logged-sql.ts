@@ -37,7 +37,7 @@ export const SqlMode = {
 } as const;
 
 /** The statement has opened a temporary table. */
-const threadSpecificFlag = 0x4;
+export const threadSpecificFlag = 0x4;
 /** utf8mb4_0900_ai_ci */
 export const utf8Collation = 255;
 

@@ -61,6 +61,28 @@ export function stringLiteral(value: string, statement: LoggedSql): string {
   return `'${value.replaceAll(special, '$&$&')}'`;
 }
 
+const escapes: Readonly<Record<string, string>> = {
+  0: '\0',
+  b: '\b',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  Z: '\x1a',
+  _: '\\_',
+  '%': '\\%',
+};
+
+/** The value of a string literal, which is given with its quotes. */
+export function stringValue(literal: string, statement: Pick<LoggedSql, 'sqlMode'>): string {
+  const quote = literal.charAt(0);
+  const escaped = hasMode(statement, SqlMode.noBackslashEscapes) ? '' : '|\\\\(.)';
+  return literal
+    .slice(1, -1)
+    .replaceAll(new RegExp(`${quote}{2}${escaped}`, 'gs'), (found) =>
+      found.startsWith(quote) ? quote : (escapes[found.slice(1)] ?? found.slice(1)),
+    );
+}
+
 /** Converts UTF-8 to the client's character set. Null if that set lacks one of the characters. */
 export function inClientSet(utf8: string, { clientCollation }: LoggedSql): string | null {
   const text = Buffer.from(utf8, 'latin1').toString();

@@ -15,6 +15,13 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { crc32 } from '../../../../base/crc32.ts';
 import { wereGtidsReset } from '../../../../mysql-bridge/consistency/repair/held-gtids.ts';
+import { buildEvent } from '../../../../mysql-bridge/formats/binlog/checksum.ts';
+import { completing } from '../../../../mysql-bridge/formats/binlog/completed-transaction.ts';
+import {
+  decodeEntryPayload,
+  encodeEntryPayload,
+} from '../../../../mysql-bridge/formats/binlog/entry-payload.ts';
+import { decodeEventHeader } from '../../../../mysql-bridge/formats/binlog/event-header.ts';
 import type { Gtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { LoggedContents } from '../../../../mysql-bridge/replication/cut/binlog-comparison.ts';
 import {
@@ -23,7 +30,7 @@ import {
   cutBinlogWithoutLog,
 } from '../../../../mysql-bridge/replication/cut/binlog-cut.ts';
 import { fileBuilder, fileHeadEnd, fileOf } from '../../formats/binlog/binlog-file.ts';
-import { type FileBuilder, serverUuid } from '../../formats/binlog/stream-builder.ts';
+import { type FileBuilder, queryBody, serverUuid } from '../../formats/binlog/stream-builder.ts';
 
 /** A log whose entries are all compacted, so that nothing is compared. */
 const compacted: LoggedContents = { find: () => Promise.resolve({ kind: 'compacted' }) };
@@ -223,6 +230,29 @@ describe('committed transactions are compared with the log, byte by byte', () =>
     directory.logged = loggedOf(transactions.slice(0, 4), 70_000);
 
     expect(await directory.cut(4n)).toMatchObject({ kind: 'cut', transactions: 1 });
+  });
+
+  test.for([1, 200, 70_000])('a statement may have been completed by %i bytes', async (more) => {
+    const { content, transactions } = transactionsOf([10, 20, 30]);
+    const withCompletion = (events: Uint8Array): Uint8Array => {
+      const at = decodeEventHeader(events).eventSize;
+      const header = decodeEventHeader(events, at);
+      const event = buildEvent(header, queryBody(`BEGIN${' '.repeat(more)}`));
+      const gtid = { serverUuid, tag: '', number: 2n };
+      const transactionBytes = BigInt(events.length);
+      const payload = { gtid, fragment: 0, isFinal: true, transactionBytes, events };
+      const completed = completing(payload, { at, event })(encodeEntryPayload(payload));
+      return decodeEntryPayload(completed).events;
+    };
+    const inLog = transactions.map((one, at) => (at === 1 ? withCompletion(one) : one));
+    const rowOfSecond = Number(fileHeadEnd) + (transactions[0]?.length ?? 0) + 150;
+    await using same = await DataDirectory.create(content);
+    await using other = await DataDirectory.create(withFlippedRow(content, rowOfSecond));
+    same.logged = loggedOf(inLog);
+    other.logged = loggedOf(inLog);
+
+    expect(await same.cut(3n)).toMatchObject({ kind: 'cut', transactions: 0 });
+    await expect(other.cut(3n)).rejects.toMatchObject({ code: 'BINLOG_UNDECIDABLE' });
   });
 
   test('a reused GTID is detected, whatever its transaction contains (G2, G6, H10)', async () => {

@@ -3,6 +3,7 @@ import { formatGtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import {
   BinlogIntake,
+  type BinlogIntakeOptions,
   type Dump,
   type IntakeRounds,
 } from '../../../../mysql-bridge/replication/intake/binlog-intake.ts';
@@ -48,7 +49,7 @@ export class IntakeNode {
   readonly intake: BinlogIntake;
   #offset = headEnd;
 
-  constructor() {
+  constructor(options: Partial<BinlogIntakeOptions> = {}) {
     this.intake = new BinlogIntake({
       socketPath: '/nowhere',
       account: { user: 'binraft', password: '' },
@@ -61,6 +62,7 @@ export class IntakeNode {
       timings: this.#timings(),
       commitRounds: this.#rounds(),
       openDump: () => Promise.resolve(this.#dump()),
+      ...options,
     });
     this.intake.onErrant((gtid) => this.errant.push(formatGtid(gtid)));
     this.intake.onReused((gtid) => this.reused.push(formatGtid(gtid)));
@@ -137,15 +139,18 @@ export class IntakeNode {
   }
 }
 
-export async function attached(): Promise<IntakeNode> {
-  const node = new IntakeNode();
+export async function attached(options?: Partial<BinlogIntakeOptions>): Promise<IntakeNode> {
+  const node = new IntakeNode(options);
   await node.intake.attach(new GtidSet());
   for (const event of dumpHead) node.receive(packetOf(event));
   return node;
 }
 
-export async function leading(inTerm: number): Promise<IntakeNode> {
-  const node = await attached();
+export async function leading(
+  inTerm: number,
+  options?: Partial<BinlogIntakeOptions>,
+): Promise<IntakeNode> {
+  const node = await attached(options);
   node.raft.change({ role: 'leader', term: term(inTerm) });
   node.intake.beginProposing(inTerm);
   return node;

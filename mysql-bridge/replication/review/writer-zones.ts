@@ -1,0 +1,72 @@
+import { quoteName } from '../../../base/quote-name.ts';
+import { namedObjects } from '../../formats/sql/ddl-objects.ts';
+import { type TableName, tableSql } from '../../formats/sql/table-sql.ts';
+import { textOf } from '../../server/control/server-facts.ts';
+import { parseAppliedTable } from '../replay/applied-table.ts';
+import { computedValuesOf } from '../replay/settings/computed-values.ts';
+import type { Primary } from './primary.ts';
+import type { ReviewedStatement } from './reviewed-statement.ts';
+import { TableMemory } from './table-memory.ts';
+
+// The log has no values of a functional index, and MySQL names the time zone of a transaction only
+// if its first write used one. A restore has no primary to ask, so the leader adds the zone.
+
+const sessionsMax = 10_000;
+
+/** The time zones of the sessions that write to a table with such an index, the newest last. */
+type WriterZones = Map<number, string>;
+
+/**
+ * Each session is asked once for each table. One that writes to the same table in a second zone
+ * damages that index on a plain MySQL too.
+ */
+export class WriterZoneMemory {
+  /** Null for a table without such an index. */
+  readonly #tables: TableMemory<WriterZones | null>;
+
+  constructor(ignoresCase: boolean) {
+    this.#tables = new TableMemory(ignoresCase);
+  }
+
+  takeStatement({ sql, tokens }: ReviewedStatement): void {
+    for (const { schema, table } of namedObjects(tokens, sql.schema))
+      this.#tables.delete({ schema, name: table });
+  }
+
+  /** The zone for a transaction; null if it needs none, and undefined if the primary must be asked. */
+  known(tables: Iterable<TableName>, connectionId: number): string | null | undefined {
+    let zone: string | null = null;
+    for (const table of tables) {
+      const writers = this.#tables.get(table);
+      if (writers === null) continue;
+      const own = writers?.get(connectionId);
+      if (own === undefined) return undefined;
+      zone = own;
+    }
+    return zone;
+  }
+
+  async ask(primary: Primary, tables: readonly TableName[], connectionId: number): Promise<void> {
+    for (const table of tables) {
+      if (this.#tables.get(table) === undefined)
+        this.#tables.set(table, (await hasZonedIndex(primary, table)) ? new Map() : null);
+      const writers = this.#tables.get(table);
+      if (!writers || writers.has(connectionId)) continue;
+      const [oldest = 0] = writers.set(connectionId, await primary.setting('time_zone')).keys();
+      if (writers.size > sessionsMax) writers.delete(oldest);
+    }
+  }
+
+  /** The zone of the latest session that has written to one of these tables; null for none. */
+  latest(tables: readonly TableName[]): string | null {
+    const zones = tables.map((table) => [...(this.#tables.get(table)?.values() ?? [])].at(-1));
+    return zones.find((zone) => zone !== undefined) ?? null;
+  }
+}
+
+async function hasZonedIndex(primary: Primary, table: TableName): Promise<boolean> {
+  const [row] = await primary.ask(`SHOW CREATE TABLE ${tableSql(table)}`);
+  const text = textOf(row, 'Create Table');
+  const computed = computedValuesOf(parseAppliedTable(quoteName(table.schema), Buffer.from(text)));
+  return computed !== null && computed.hiddenIndexes.length > 0;
+}
