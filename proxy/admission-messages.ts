@@ -12,7 +12,6 @@ export interface SharedAccount {
 export type AdmissionRequest =
   /** A command waits for the replica. It is answered by `fresher`. */
   | { readonly kind: 'refresh' }
-  | { readonly kind: 'introduce'; readonly connectionId: number; readonly user: string }
   /** A slot is free, and the command that has waited longest is in another worker. */
   | { readonly kind: 'offer-slot'; readonly user: string; readonly worker: number };
 

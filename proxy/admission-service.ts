@@ -7,8 +7,6 @@ import type { AdmissionEvent, AdmissionRequest } from './admission-messages.ts';
 import type { ProxyOptions } from './options.ts';
 import type { AccountAttribute, AdmissionBackend } from './proxy-api.ts';
 
-const recentUsersMax = 10_000;
-
 export interface AdmissionServiceOptions
   extends Pick<ProxyOptions, 'administrator' | 'allowsDrills' | 'clock' | 'logger' | 'workers'> {
   readonly backend: AdmissionBackend;
@@ -23,7 +21,6 @@ export class AdmissionService {
   readonly #staleWorkers = new Set<number>();
   /** Each callback waits for a read of the settings that begins after it was added. */
   readonly #afterRead: (() => void)[] = [];
-  readonly #recentUsers = new Map<number, string>();
   #attributes: readonly AccountAttribute[] = [];
   #attributesByUser = new Map<string, readonly AccountAttribute[]>();
   #isReading = false;
@@ -74,16 +71,6 @@ export class AdmissionService {
     return promise;
   }
 
-  /** The settings as of the latest read. */
-  get attributes(): readonly AccountAttribute[] {
-    return this.#attributes;
-  }
-
-  /** The user of one of the latest sessions on the primary, even if it has ended. */
-  recentUserOf(connectionId: number): string | null {
-    return this.#recentUsers.get(connectionId) ?? null;
-  }
-
   #settingsOf({ user, host }: Pick<Account, 'user' | 'host'>): string | null {
     return this.#attributesByUser.get(user)?.find((one) => one.host === host)?.json ?? null;
   }
@@ -109,11 +96,6 @@ export class AdmissionService {
         this.#staleWorkers.add(worker);
         backend.refresh();
         break;
-      case 'introduce': {
-        const [oldest = 0] = this.#recentUsers.set(request.connectionId, request.user).keys();
-        if (this.#recentUsers.size > recentUsersMax) this.#recentUsers.delete(oldest);
-        break;
-      }
       case 'offer-slot':
         post(request.worker, { kind: 'slot-offered', user: request.user });
         break;

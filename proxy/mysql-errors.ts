@@ -189,6 +189,12 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
     sqlState: '42000',
     message: 'MySQL does not replicate this statement, so the nodes would diverge',
   },
+  // As for PROXY_SESSION_FILLS_DISK: the session ends, and nothing must repeat the statement.
+  PROXY_NOT_REPLICATED_ROLLBACK: {
+    number: ErrorNumber.notSupportedYet,
+    sqlState: '08007',
+    message: 'the statement is rolled back, because a replica would get another result from it',
+  },
   PROXY_READ_ONLY: {
     number: ErrorNumber.optionPreventsStatement,
     sqlState: 'HY000',

@@ -7,6 +7,7 @@ import type { AdmissionEvent } from './admission-messages.ts';
 import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
+import type { KillNotice } from './core/client-error.ts';
 import type { SuspectDigest } from './core/suspect-statements.ts';
 import { reviewDefinitions } from './definition-review.ts';
 import { holdWhenSafe } from './hold-attempts.ts';
@@ -137,11 +138,6 @@ export class NodeProxy implements ProxyContract {
     this.drain = new SessionDrain(parts);
     this.#hold = new StatementHold(parts);
     this.#readerExit = new ReaderExit(parts);
-  }
-
-  /** Null if the node has no server. */
-  get admission(): Pick<AdmissionService, 'attributes' | 'recentUserOf'> | null {
-    return this.#admission;
   }
 
   /** The ports listened on, once open. */
@@ -337,7 +333,10 @@ export class NodeProxy implements ProxyContract {
   async announceFillsDisk(connectionId: number, ends: 'statement' | 'session'): Promise<void> {
     const code = ends === 'session' ? 'PROXY_SESSION_FILLS_DISK' : 'PROXY_STATEMENT_FILLS_DISK';
     const packet = encodeClientError({ code, sequence: 0 });
-    const notice = { code, packet, endsSession: ends === 'session' } as const;
+    await this.announceKill(connectionId, { code, packet, endsSession: ends === 'session' });
+  }
+
+  async announceKill(connectionId: number, notice: KillNotice): Promise<void> {
     this.#pool?.postAll({ kind: 'kill-notice', connectionId, notice });
     await this.awaitWorkers();
   }

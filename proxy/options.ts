@@ -6,7 +6,10 @@ import type { NodeCredentials } from '../base/node-tls.ts';
 import type { ListenAddress } from '../base/port-listener.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
-import type { DefinitionQuestion } from '../mysql-bridge/formats/protocol/definition-question.ts';
+import type {
+  DefinitionQuestion,
+  NumberingQuestion,
+} from '../mysql-bridge/formats/protocol/definition-question.ts';
 import type { ReadSamples } from '../mysql-bridge/formats/protocol/sampled-read.ts';
 import type {
   CommitQuestion,
@@ -151,6 +154,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly areAccountsSettled?: () => boolean;
   /** The private RSA key with which the local server receives passwords, as PEM. */
   readonly readPasswordKey?: () => Promise<string | null>;
+  /** Whether all copies of a table have their rows in one order. */
+  readonly isOrdered?: (question: NumberingQuestion) => boolean;
   /** The local server's Unix socket, which leads to the accounts at `localhost`. */
   readonly serverSocket?: string | undefined;
   /** With a key, the proxy announces each client's address to the local server. */

@@ -31,6 +31,7 @@ export type ClientErrorCode =
   | 'PROXY_SYSTEM_TABLE'
   | 'PROXY_SETTING_REFUSED'
   | 'PROXY_NOT_REPLICATED'
+  | 'PROXY_NOT_REPLICATED_ROLLBACK'
   | 'PROXY_READ_ONLY'
   | 'PROXY_TLS_NOT_OFFERED'
   | 'PROXY_PACKET_TOO_LARGE'
@@ -45,10 +46,13 @@ export interface ProxyClientError {
 }
 
 /** The node is about to kill a statement. Its client gets this error in place of MySQL's. */
-export interface KillNotice {
+export interface StatementKill {
   readonly code: ClientErrorCode;
   /** The error as an ERR packet. */
   readonly packet: Uint8Array;
   /** The session ends with the error. If its statement succeeds after all, the next one gets it. */
   readonly endsSession: boolean;
 }
+
+/** With `rejection`, the node is about to kill its server, to roll the statement back. */
+export type KillNotice = StatementKill | { readonly rejection: string };

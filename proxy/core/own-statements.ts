@@ -2,8 +2,13 @@ import { ByteReader, concatBytes, fromLatin1, latin1 } from '../../base/bytes.ts
 import {
   Capability,
   CommandCode,
+  ResponseHeader,
   wireHeaderBytes,
 } from '../../mysql-bridge/formats/protocol/constants.ts';
+import type {
+  DefinitionQuestion,
+  NumberingQuestion,
+} from '../../mysql-bridge/formats/protocol/definition-question.ts';
 import { isErr, readErr } from '../../mysql-bridge/formats/protocol/err-packet.ts';
 import { isOk } from '../../mysql-bridge/formats/protocol/ok-packet.ts';
 import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
@@ -20,13 +25,20 @@ export interface OwnAnswer {
   readonly warnings?: OwnAnswer | undefined;
 }
 
+/** The node's answer is an error if it objects. */
+export type ScriptQuestion =
+  Pick<DefinitionQuestion, 'statements'> | Pick<NumberingQuestion, 'numbering'>;
+
+/** A statement, null for the client's command, or a question for the session's node. */
+export type ScriptStep = string | null | ScriptQuestion;
+
 /**
  * Statements that a session runs before a client's command, or in its place. A script yields each
- * statement, or null for the client's command, and gets the answer, which the client does not see.
+ * step, and gets the answer, which the client does not see.
  * It returns what happens next: null sends the client's command, a text is sent in its place, and
  * an answer goes to the client.
  */
-export type Script = Generator<string | null, string | OwnAnswer | null, OwnAnswer>;
+export type Script = Generator<ScriptStep, string | OwnAnswer | null, OwnAnswer>;
 
 /** A COM_QUERY for a session with these capabilities. `sql` has one character for each byte. */
 export function queryPacket(sql: string, capabilities: number): Uint8Array {
@@ -45,8 +57,9 @@ export function readOwnAnswer(chunks: readonly Uint8Array[], capabilities: numbe
   if (isOk(first)) return { bytes, error: null, rows: [] };
   const columns = Number(new ByteReader(first).lengthEncodedInteger());
   const hasEof = (capabilities & Capability.deprecateEof) === 0;
-  const rows = payloads.slice(1 + columns + (hasEof ? 1 : 0), -1).map(valuesOf);
-  return { bytes, error: null, rows };
+  const rest = payloads.slice(1 + columns + (hasEof ? 1 : 0));
+  const end = rest.findIndex(([header]) => header === ResponseHeader.eof);
+  return { bytes, error: null, rows: rest.slice(0, end).map(valuesOf) };
 }
 
 export function payloadsOf(bytes: Uint8Array): Uint8Array[] {

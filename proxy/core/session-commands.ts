@@ -63,7 +63,7 @@ export class SessionCommands {
       statementsOnServer: this.prepared.countOnServer,
       commands: this.#option === null ? [] : [this.#option],
       variableNames: this.variables.names,
-      untrackedCalls: [...this.#unreported.reportedVariables],
+      reportedVariables: [...this.#unreported.reportedVariables],
       mayHaveNamedObjects: this.#unreported.mayHaveNamedObjects,
       mayHaveSavepoint: this.#unreported.mayHaveSavepoint,
       mayHaveSetTransaction: this.#unreported.mayHaveSetTransaction,

@@ -1,5 +1,5 @@
 import type { SessionAudit } from './audit/session-audit.ts';
-import type { ProxyClientError } from './client-error.ts';
+import type { KillNotice, ProxyClientError } from './client-error.ts';
 import type { ClientHalf } from './client-half.ts';
 import { endingCode } from './ending.ts';
 import { isShutdown } from './final-error.ts';
@@ -70,6 +70,21 @@ export class SessionEnd {
     else if (phase === 'inquiry') this.conclude('unknown');
     else if (cutsPacket) this.abort('the end cuts a packet');
     else this.#reportOutcome(cause, turn);
+  }
+
+  expectKill(notice: KillNotice): void {
+    if ('rejection' in notice) this.#reject(notice.rejection);
+    else this.#machine.server().response.expectKill(notice);
+  }
+
+  /** The leader will not propose what the running statement has logged, so it never commits. */
+  #reject(reason: string): void {
+    const { client, emit, guard } = this.#machine;
+    const turn = this.#machine.turn();
+    for (const effect of guard.cut()) emit(effect);
+    client.lastSequence = commandAtStake(turn).sequence ?? client.lastSequence;
+    if (turn.response.isPacketOpen) this.abort('the end cuts a packet');
+    else this.fail({ code: 'PROXY_NOT_REPLICATED_ROLLBACK', detail: reason });
   }
 
   /** The log has been searched for the latest command. */

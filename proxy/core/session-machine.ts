@@ -89,9 +89,9 @@ export class SessionMachine {
         this.#phase = phase;
       },
     };
-    this.#own = new OwnCommands(parts);
     this.#end = new SessionEnd(parts);
     this.#definitions = new HeldDefinitions(parts, this.#end);
+    this.#own = new OwnCommands(parts, this.#end, this.#definitions);
   }
 
   get phase(): SessionPhase {
@@ -170,7 +170,7 @@ export class SessionMachine {
         this.#learn(input.facts);
         break;
       case 'kill-notice':
-        this.#response().expectKill(input.notice);
+        this.#end.expectKill(input.notice);
         break;
       case 'left':
         this.#leave();

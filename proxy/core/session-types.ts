@@ -1,4 +1,4 @@
-import type { DefinitionQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
+import type { NodeQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
 import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import type { AuditListener } from './audit/audit-event.ts';
@@ -67,7 +67,7 @@ export type SessionInput =
 
 /** The answer to `review`, with the very question that it answers. */
 export interface DefinitionVerdict {
-  readonly question: DefinitionQuestion;
+  readonly question: NodeQuestion;
   readonly refusal: ProxyClientError | null;
 }
 
@@ -111,7 +111,7 @@ export interface CommandRecord {
   /** See `UnreportedState` for these four fields. */
   readonly mayHaveNamedObjects: boolean;
   readonly mayHaveSavepoint: boolean;
-  readonly untrackedCalls: readonly string[];
+  readonly reportedVariables: readonly string[];
   readonly mayHaveSetTransaction: boolean;
 }
 
@@ -168,7 +168,7 @@ export type SessionEffect =
   /** Drop the server's connection, and find out whether the command has committed anything. */
   | { readonly kind: 'inquire' }
   /** The end of a command waits for `reviewed`. */
-  | { readonly kind: 'review'; readonly question: DefinitionQuestion }
+  | { readonly kind: 'review'; readonly question: NodeQuestion }
   /** The first bytes of a response wait for `confirmed`. */
   | { readonly kind: 'held' }
   | { readonly kind: 'read-client'; readonly on: boolean }

@@ -11,7 +11,7 @@ const neverNamed: readonly string[] = ['commit', 'rollback', 'begin', 'start', '
 
 /**
  * Returns a statement without its literal values, like MySQL's DIGEST_TEXT. Returns null for an
- * empty statement, and for one that begins or ends a transaction.
+ * empty statement, and for a command that only begins or ends a transaction.
  */
 export function statementDigest(
   text: Uint8Array,
@@ -24,8 +24,8 @@ export function statementDigest(
   lexer.hasEscapes = options.hasEscapes;
   lexer.push(text.subarray(0, textBytesMax));
   lexer.end();
-  const first = words.find((word) => word !== ';');
-  if (first === undefined || neverNamed.includes(first)) return null;
+  const verbs = words.filter((word, at) => word !== ';' && (words[at - 1] ?? ';') === ';');
+  if (verbs.every((verb) => neverNamed.includes(verb))) return null;
   const digest = words.join(' ');
   if (digest.length <= digestLengthMax) return digest;
   return `${digest.slice(0, digestLengthMax)}… ${crc32(utf8(digest)).toString(16)}`;

@@ -8,6 +8,8 @@ export interface SuspectDigest {
   readonly isRefused: boolean;
   /** It crashed nothing, but wrote to a replica's binlog. Only the read-only port refuses it. */
   readonly writesOnReplica?: boolean;
+  /** It crashed nothing, but had to be rolled back for this reason. */
+  readonly rejection?: string | undefined;
 }
 
 /** An error message is limited to 512 bytes. */
@@ -22,27 +24,34 @@ function nameOf(digest: string): string {
  * sessions then compute no digests.
  */
 export class SuspectStatements {
-  #isRefused: ReadonlyMap<string, boolean> = new Map();
+  #suspects: ReadonlyMap<string, SuspectDigest> = new Map();
   #writers: ReadonlySet<string> = new Set();
 
   get isEmpty(): boolean {
-    return this.#isRefused.size === 0 && this.#writers.size === 0;
+    return this.#suspects.size === 0 && this.#writers.size === 0;
   }
 
   replace(suspects: readonly SuspectDigest[]): void {
     const crashing = suspects.filter(({ writesOnReplica }) => !writesOnReplica);
     const writing = suspects.filter(({ writesOnReplica }) => writesOnReplica);
-    this.#isRefused = new Map(crashing.map(({ digest, isRefused }) => [digest, isRefused]));
+    this.#suspects = new Map(crashing.map((suspect) => [suspect.digest, suspect]));
     this.#writers = new Set(writing.map(({ digest }) => digest));
   }
 
+  /** Whether the statement is cleared if it completes. A rejected one may do so with other values. */
   has(digest: string): boolean {
-    return this.#isRefused.has(digest);
+    const suspect = this.#suspects.get(digest);
+    return suspect !== undefined && !(suspect.isRefused && suspect.rejection !== undefined);
   }
 
   /** Null if the statement may run. */
   refusalOf(digest: string, access: 'read-write' | 'read-only'): ProxyClientError | null {
-    if (this.#isRefused.get(digest) === true) {
+    const { isRefused = false, rejection } = this.#suspects.get(digest) ?? {};
+    if (isRefused && rejection !== undefined) {
+      const detail = `this command was rolled back by a failover, so it is refused for an hour, or until somebody allows it: ${rejection}`;
+      return access === 'read-write' ? { code: 'PROXY_NOT_REPLICATED', detail } : null;
+    }
+    if (isRefused) {
       const detail = `servers died twice while this ran, so it is refused for ten minutes, or until somebody allows it: ${nameOf(digest)}`;
       return { code: 'PROXY_STATEMENT_DEADLY', detail };
     }

@@ -1,5 +1,5 @@
 import type { Resolution } from '../../base/host-resolver.ts';
-import type { DefinitionQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
+import type { NodeQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
 import type { SessionHoldings } from '../../mysql-bridge/formats/protocol/holdings.ts';
 import type {
   CommitQuestion,
@@ -26,7 +26,7 @@ export interface MainServices {
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
   isCommitted(gtids: string): Promise<boolean>;
   /** Null if the command may be sent. */
-  reviewDefinitions(question: DefinitionQuestion): Promise<ProxyClientError | null>;
+  reviewDefinitions(question: NodeQuestion): Promise<ProxyClientError | null>;
   /** Settles when the workers have been sent the settings that the accounts have now. */
   readSettings(nothing: null): Promise<void>;
   killQuery(connectionId: number): Promise<void>;

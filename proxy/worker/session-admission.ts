@@ -41,8 +41,6 @@ export class SessionAdmission implements Admission {
   readonly #host: Pick<SessionHost, 'admission' | 'gate'>;
   #staleness = new SessionStaleness();
   readonly #transaction = new OpenTransaction();
-  /** Whether the user of this connection has been reported to the main thread. */
-  #isIntroduced = false;
   /** Requests to the main thread that the next command must wait for. */
   #requests = 0;
   /** When the command that waits arrived; null if none waits. */
@@ -61,7 +59,6 @@ export class SessionAdmission implements Admission {
   /** The settings are read while the login goes on, so that they hold from the first command. */
   loginStarted(): void {
     this.#staleness = new SessionStaleness();
-    this.#isIntroduced = false;
     const server = this.#session.server();
     // A connection that looks the user up gets the settings with that.
     if (server?.isLocal !== true || server.socket.login !== undefined) return;
@@ -121,7 +118,6 @@ export class SessionAdmission implements Admission {
    */
   release(): void {
     this.#decided('pass');
-    this.#isIntroduced = false;
     const slot = this.#slot;
     this.#slot = null;
     const { running, statementTimeoutMs } = this.#endStatement()?.account.settings ?? {};
@@ -135,7 +131,6 @@ export class SessionAdmission implements Admission {
     if (refusal !== null) return refusal;
     if (!isReplica && this.#host.gate.isDiskFull && needsSpace(kind(), text))
       return this.#decided({ code: 'PROXY_DISK_FULL' });
-    if (!isReplica && !this.#isIntroduced) this.#introduce();
     const account = this.#host.admission.accountOf(this.#session.login().user);
     if (account !== undefined || this.#staleness.isChosen)
       return this.#weigh(weightOf(run, text), { kind: kind(), text, isWhole: run.isLast }, account);
@@ -159,13 +154,6 @@ export class SessionAdmission implements Admission {
     this.#transaction.startWork();
     if (account !== undefined) this.#enter(account, weight);
     return 'pass';
-  }
-
-  /** See `AdmissionService.recentUserOf`. */
-  #introduce(): void {
-    const { connectionId, user } = this.#session.login();
-    this.#isIntroduced =
-      connectionId !== null && this.#host.admission.introduce(connectionId, user);
   }
 
   #applyLimits(weight: Exclude<CommandWeight, 'free'>, account?: AccountQueue): Decision {

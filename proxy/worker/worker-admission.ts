@@ -45,13 +45,6 @@ export class WorkerAdmission {
     else void this.#options.main.ask('readSettings', null).then(onDone);
   }
 
-  /** Tells the main thread the user of a connection. Returns false while no account has limits. */
-  introduce(connectionId: number, user: string): boolean {
-    if (this.#accounts.size === 0 || !this.#options.hasServer) return false;
-    this.#options.post({ kind: 'introduce', connectionId, user });
-    return true;
-  }
-
   killQuery(connectionId: number, onDone: () => void): void {
     void this.#options.main.ask('killQuery', connectionId).then(onDone);
   }

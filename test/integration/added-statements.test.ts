@@ -3,36 +3,40 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { ServerStatus } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { defaultProxyLimits } from '../../proxy/index.ts';
-import type { TestMySql } from '../support/mysql-server.ts';
-import { serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
+import type { TestProxy } from './proxy-support.ts';
+import { startReviewedPair } from './reviewed-pair.ts';
 
 // Sessions to which the proxy adds statements. Each runs twice on one server, with and without the
 // proxy, and must get the same responses, warnings, rows and settings.
 
-let mysql: TestMySql;
+let pair: Awaited<ReturnType<typeof startReviewedPair>>;
 let proxy: TestProxy;
 let root: Connection;
 
 beforeAll(async () => {
-  mysql = await startAppServer(1);
-  root = await mysql.connect();
+  pair = await startReviewedPair();
+  root = pair.onPrimary;
+  proxy = await pair.startProxy({ limits: { ...defaultProxyLimits, alterTableBytesMax: 2 ** 30 } });
+  await root.query('CREATE DATABASE app; CREATE USER other');
   await root.query('GRANT PROCESS ON *.* TO app WITH GRANT OPTION');
   // MySQL reserves numbers by its estimate of the rows, which a background thread may change.
   await root.query('SET GLOBAL innodb_stats_auto_recalc = OFF');
-  const limits = { ...defaultProxyLimits, alterTableBytesMax: 2 ** 30 };
-  proxy = await startProxy({ workers: 1, limits });
-  serve(proxy, mysql);
 }, 240_000);
 afterAll(async () => {
   await proxy?.[Symbol.asyncDispose]();
-  await mysql?.[Symbol.asyncDispose]();
+  await pair?.close();
 });
 
 const counted = (name = 'id', key = 'PRIMARY KEY') => [
   `CREATE TABLE t (${name} INT AUTO_INCREMENT, v INT, ${key} (${name}))`,
   'INSERT INTO t VALUES (10, 1), (20, 2), (30, 3)',
 ];
-const keyless = ['CREATE TABLE t (v INT)', 'INSERT INTO t VALUES (1), (2), (3)'];
+/** The update makes the order of the rows unknown to the node. */
+const keyless = [
+  'CREATE TABLE t (v INT)',
+  'INSERT INTO t VALUES (1), (2), (4)',
+  'UPDATE t SET v = 3 WHERE v = 4',
+];
 const newId = 'ADD n INT AUTO_INCREMENT PRIMARY KEY';
 const addId = `ALTER TABLE t ${newId}`;
 const replaceId = `ALTER TABLE t MODIFY id INT, DROP PRIMARY KEY, ${newId}`;
@@ -86,6 +90,39 @@ const sessions: Readonly<Record<string, readonly string[]>> = {
     "SET sql_mode = 'NO_ZERO_IN_DATE'",
     addId,
   ],
+  'one session has filled a table without a key': [
+    'CREATE TABLE t (v INT)',
+    'INSERT INTO t VALUES (3), (1), (2)',
+    addId,
+  ],
+  'the statement is prepared': [...keyless, `PREPARE s FROM '${addId}'`, 'EXECUTE s', 'EXECUTE s'],
+  'a prepared statement is replaced': [
+    ...keyless,
+    `PREPARE s FROM '${addId}'`,
+    "PREPARE S FROM 'SELECT 1 AS one'",
+    'EXECUTE s',
+  ],
+  'a procedure replaces a prepared statement': [
+    ...keyless,
+    "CREATE PROCEDURE p() PREPARE s FROM 'SELECT 1 AS one'",
+    `PREPARE s FROM '${addId}'`,
+    'CALL p()',
+    'EXECUTE s',
+  ],
+  'a query is prepared from a variable': [
+    ...keyless,
+    "SET @s = 'SELECT * FROM t'",
+    'SELECT SQL_CALC_FOUND_ROWS v FROM t LIMIT 1',
+    'PREPARE s FROM @s',
+    'EXECUTE s',
+    'PREPARE s FROM @unset',
+  ],
+  'a command has queries around the statement': [
+    ...keyless,
+    `SELECT v FROM t; BEGIN; DELETE FROM t WHERE v = 3; ${addId}; SELECT n FROM t; -- done`,
+  ],
+  'a command fails before the statement': [...keyless, `DO 1; SELECT * FROM missing; ${addId}`],
+  'a command fails after the statement': [...keyless, `${addId}; DO missing; DROP TABLE t`],
   'the statement warns': [...keyless, addId.replace('INT', 'INT(11)'), 'DO 1'],
   'the statement fails': [...keyless, `${addId}, ADD v INT`],
   'the statement renames the table': [...keyless, `${addId}, RENAME u`, 'RENAME TABLE u TO t'],
@@ -145,12 +182,14 @@ const finalState = [
 
 test.for(Object.entries(sessions))('the proxy changes no result: %s', async ([, statements]) => {
   const all = [...statements, ...finalState];
-  const direct = await mysql.connect();
+  const direct = await pair.primary.connect();
   // This is MySQL's default. A node's server reports GTIDs, which the proxy keeps to itself.
   await direct.query('SET session_track_gtids = OFF');
   const plain = await resultsOf(direct, all);
+  pair.takeVerdicts();
 
   expect(await resultsOf(await proxy.connect({ multipleStatements: true }), all)).toEqual(plain);
+  expect(pair.takeRejections()).toEqual([]);
 });
 
 test.for([
@@ -160,7 +199,8 @@ test.for([
 ])('a table without a key is sorted as a replica sorts it after %s', async (sql) => {
   const results = await resultsOf(await proxy.connect({ multipleStatements: true }), [
     'CREATE TABLE t (v TEXT) CHARSET latin1',
-    "INSERT INTO t VALUES ('equal head 2'), ('equal head 1')",
+    "INSERT INTO t VALUES ('equal head 2'), ('equal head 1'), ('')",
+    "DELETE FROM t WHERE v = ''",
     sql,
     addId,
     'SELECT v FROM t WHERE n = 1',
@@ -173,7 +213,8 @@ test('the proxy does not sort with a larger buffer than a replica has', async ()
   const numberedWith = async (size: string) => {
     const results = await resultsOf(await proxy.connect(), [
       'CREATE TABLE t (v MEDIUMTEXT)',
-      "INSERT INTO t VALUES (REPEAT('b', 400000)), (REPEAT('a', 400000))",
+      "INSERT INTO t VALUES (REPEAT('b', 400000)), (REPEAT('a', 400000)), ('')",
+      "DELETE FROM t WHERE v = ''",
       `SET sort_buffer_size = ${size}`,
       addId,
       'SELECT n, LEFT(v, 1) FROM t',
@@ -184,9 +225,10 @@ test('the proxy does not sort with a larger buffer than a replica has', async ()
   expect(await numberedWith('16777216')).toEqual(await numberedWith('DEFAULT'));
 });
 
-/** MySQL sends an empty report of session state with whatever ends a read-only transaction. */
-function withoutStateReport([result]: [QueryResult, unknown]): unknown {
-  if (Array.isArray(result)) return result;
+/** MySQL sends an empty report of session state with whatever ends a transaction. */
+function withoutStateReport(result: QueryResult): unknown {
+  if (Array.isArray(result)) return result.map((one) => withoutStateReport(one as QueryResult));
+  if (!('serverStatus' in result)) return result;
   const serverStatus = result.serverStatus & ~ServerStatus.sessionStateChanged;
   return { ...result, serverStatus, stateChanges: null };
 }
@@ -195,7 +237,9 @@ async function resultsOf(session: Connection, statements: readonly string[]) {
   await root.query('DROP DATABASE app; CREATE DATABASE app');
   await session.query('USE app');
   const ask = (sql: string) =>
-    session.query({ sql, dateStrings: true }).then(withoutStateReport, messageOf);
+    session
+      .query({ sql, dateStrings: true })
+      .then(([result]) => withoutStateReport(result), messageOf);
   const results = [];
   for (const sql of statements)
     results.push({ sql, response: await ask(sql), warnings: await ask('SHOW WARNINGS') });

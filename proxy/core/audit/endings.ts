@@ -37,7 +37,7 @@ const parserErrors: readonly number[] = [
 /** With these errors a session or a statement is ended. The proxy's other errors are refusals. */
 const interruption =
   /^PROXY_(?:TRANSACTION_ROL|NOT_EXECUTED|SESSION_MOVED|SESSION_LOST|READER_ENDED|STATEMENT_FILLS|SHUTTING_DOWN|IDLE_TIMEOUT|LOGIN_TIMEOUT)/;
-const doubt = /^PROXY_(?:OUTCOME_U|SESSION_F|NOT_CONFI)/;
+const doubt = /^PROXY_(?:OUTCOME_U|SESSION_F|NOT_CONFI|NOT_REPLICATED_)/;
 
 export function isDenial({ error }: AuditEnding): boolean {
   return denials.includes(Number(error));

@@ -1,22 +1,18 @@
-import { fromLatin1, latin1 } from '../../../base/bytes.ts';
+import { fromLatin1 } from '../../../base/bytes.ts';
 import { sizeText } from '../../../base/size-text.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
-import {
-  lowerAscii,
-  SqlLexer,
-  type SqlToken,
-} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { lowerAscii } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
+import { preparedBy } from './prepared-text.ts';
 import { refusedAnswer, type ScriptSteps } from './script-steps.ts';
-import { Statement } from './statement.ts';
+import type { Statement } from './statement.ts';
+import { nameLiteral, withoutQuotes } from './table-steps.ts';
 import { type TableWork, tableWorkOf } from './table-work.ts';
 import {
   type PlacedRewrite,
   type PlacedStatement,
   placed,
   rewritten,
-  type TokenSpan,
-  type WrittenText,
   writtenTextOf,
 } from './text-edits.ts';
 
@@ -107,27 +103,6 @@ function* candidatesIn({ sql, statements, isAlone }: AlterCommand): ScriptSteps<
   return candidates;
 }
 
-/** The statement in `PREPARE name FROM 'text'` or `PREPARE name FROM @text`. */
-function* preparedBy(
-  prepare: Statement,
-  written: WrittenText,
-): ScriptSteps<PlacedStatement & { readonly sql: string }> {
-  const { context } = prepare;
-  const source = written(3, prepare.mark(3) === '@' ? 5 : 4);
-  const sql = (yield `SELECT LEFT(${source}, 65536) LIMIT 1`).rows[0]?.[0] ?? '';
-  const tokens: SqlToken[] = [];
-  const spans: TokenSpan[] = [];
-  const lexer = new SqlLexer((token, start, end) => {
-    if (token.kind === 'mark' && token.text === ';') return;
-    tokens.push(token);
-    spans.push({ start, end });
-  });
-  lexer.dialect = context.dialect;
-  lexer.push(latin1(sql));
-  lexer.end();
-  return { statement: new Statement(tokens, context), spans, sql };
-}
-
 /** Null if all tables are small or missing, or if the session has lifted the limit. */
 function* largeTableOf(
   candidate: Candidate,
@@ -160,7 +135,7 @@ function tableName({ sql, spans, statement, schema }: Candidate, at: number): st
 function sizeQuery(candidate: Candidate, at: number, characterSet: string): string {
   const { sql, spans, statement, schema, work } = candidate;
   const written = (index: number): string => writtenTextOf(sql, spans)(index, index + 1);
-  const literal = (name: string): string => `_${characterSet} X'${hexOf(withoutQuotes(name))}'`;
+  const literal = (name: string): string => nameLiteral(name, characterSet);
   const isQualified = statement.mark(at + 1) === '.';
   const schemaName = isQualified ? written(at) : schema;
   const partitions = work.partitionsAt.map((index) => literal(written(index)));
@@ -220,13 +195,4 @@ function refusal({ candidate, table, bytesMax }: LargeAlter, hint: string): OwnA
     `has done the same. ${hint}Use gh-ost or pt-online-schema-change, or first run ` +
     `SET @${overrideVariable} = 1`;
   return refusedAnswer({ code: 'PROXY_ALTER_REFUSED', text, isSkippedInDumps: false });
-}
-
-function withoutQuotes(name: string): string {
-  const quote = name.charAt(0);
-  return quote === '`' || quote === '"' ? name.slice(1, -1).replaceAll(quote + quote, quote) : name;
-}
-
-function hexOf(text: string): string {
-  return [...latin1(text)].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }

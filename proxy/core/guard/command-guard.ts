@@ -3,6 +3,7 @@ import { Capability, CommandCode } from '../../../mysql-bridge/formats/protocol/
 import type { DefinitionQuestion } from '../../../mysql-bridge/formats/protocol/definition-question.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/formats/protocol/query-attributes.ts';
+import { keyChangeOf } from '../../../mysql-bridge/formats/sql/key-change.ts';
 import type { ProxyClientError } from '../client-error.ts';
 import type { LoginFacts } from '../login/login-machine.ts';
 import { queryPacket, type Script } from '../own-statements.ts';
@@ -42,7 +43,6 @@ export class CommandGuard {
   #capabilities = 0;
   /** The server's default, to which COM_RESET_CONNECTION returns. */
   #serverCollation = 0;
-  #characterSet = 'utf8mb4';
   #code = -1;
   /** The end of the current SQL text has not arrived yet. */
   #isReading = false;
@@ -67,7 +67,10 @@ export class CommandGuard {
       collectsAlters: alterBytesMax !== null,
     });
     this.#reported = new ReportedSettings(serverSettings);
-    this.#plans = new CommandPlans(this.#statements, alterBytesMax);
+    this.#plans = new CommandPlans(this.#statements, {
+      alterBytesMax,
+      mayWrite: access === 'read-write',
+    });
   }
 
   /** The latest command, which has been read completely, has at most one statement. */
@@ -77,7 +80,9 @@ export class CommandGuard {
 
   /** Without its script, the latest text would fail or give the client another result. */
   get needsScript(): boolean {
-    return this.#statements.keyChange !== null || this.#statements.rewrites.length > 0;
+    const { parts, rewrites } = this.#statements;
+    const changesKey = parts?.statements.some(({ statement }) => keyChangeOf(statement) !== null);
+    return changesKey === true || rewrites.length > 0;
   }
 
   get reading(): SessionReading {
@@ -102,7 +107,6 @@ export class CommandGuard {
     if (change.kind === 'schema') this.#statements.learn({ schema: change.name.toLowerCase() });
     else if (change.name === gtidTracking) this.#isGtidTrackingOff = change.value === 'OFF';
     else {
-      if (change.name === 'character_set_client') this.#characterSet = change.value.toLowerCase();
       this.#isModeReported ||= change.name === 'sql_mode';
       this.#statements.learn(dialectOf(change.name, change.value));
       this.#reported.report(change.name, change.value);
@@ -207,7 +211,7 @@ export class CommandGuard {
     const { access, isLocal } = this.#options;
     const statements = run.isLast && hasText(this.#code) ? this.#statements.takeDefinitions() : [];
     if (statements.length === 0 || access !== 'read-write' || isLocal?.() !== true) return null;
-    return { characterSet: this.#characterSet, statements };
+    return { characterSet: this.reading.clientSet, statements };
   }
 
   /**
@@ -217,6 +221,7 @@ export class CommandGuard {
   scriptFor(run: Run, inTransaction: boolean): Script | null {
     if (!run.isLast || this.#options.isLocal?.() !== true) {
       this.#warnings.clear();
+      this.#plans.passUnplanned();
       return null;
     }
     const text = this.textOf(run);

@@ -1,17 +1,22 @@
 import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
+import { createsRoutine } from '../../../mysql-bridge/formats/sql/routine-creator.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { alterScript, needsAlterScript } from './alter-script.ts';
+import { needsOwnTurn } from './command-parts.ts';
 import { denialScriptOf } from './denial-scripts.ts';
 import { engineConversion } from './engine-rewrites.ts';
 import { flushScript } from './flush-script.ts';
-import { keyScript, type SentKeyChange } from './key-script.ts';
+import { IndirectPlans, isIndirect } from './indirect-plans.ts';
+import { keyScript } from './key-script.ts';
 import { loggingScriptOf } from './logging-script.ts';
 import type { Refusal } from './refusal.ts';
+import { routineScript } from './routine-script.ts';
 import { answerOf, withCommand, withWarning } from './script-steps.ts';
-import { seriesScript } from './series-script.ts';
+import { type CommandPart, type CommandText, sentKeyChange, sentText } from './sent-statement.ts';
+import { type Plan, seriesPlan, setsUpAccounts } from './series-script.ts';
 import { ignoredTrustChange } from './setting-rules.ts';
 import { settingScript } from './setting-script.ts';
 import type { Statement } from './statement.ts';
@@ -23,9 +28,14 @@ import { doubtfulAssignments, unchangedScript } from './unchanged-script.ts';
 const preparedMax = 64;
 /** The argument of COM_REFRESH with which the mysqldump of MySQL 8.0 flushes the logs. */
 const refreshLogs = 2;
-
-/** Starts the script for one execution of a statement. */
-type Plan = (inTransaction: boolean) => Script;
+const directVerbs: ReadonlySet<string> = new Set([
+  'alter',
+  'create',
+  'flush',
+  'grant',
+  'revoke',
+  'set',
+]);
 
 /** A prepared statement keeps the schema, character set and mode that it was prepared under. */
 interface PreparedPlan {
@@ -37,11 +47,16 @@ interface PreparedPlan {
 export class CommandPlans {
   readonly #statements: StatementGuard;
   readonly #alterBytesMax: number | null;
+  readonly #indirect: IndirectPlans | null;
   readonly #prepared = new Map<number, PreparedPlan>();
   #preparing: PreparedPlan | null = null;
 
-  constructor(statements: StatementGuard, alterBytesMax: number | null) {
-    this.#alterBytesMax = alterBytesMax;
+  constructor(
+    statements: StatementGuard,
+    options: { readonly alterBytesMax: number | null; readonly mayWrite: boolean },
+  ) {
+    this.#alterBytesMax = options.alterBytesMax;
+    this.#indirect = options.mayWrite ? new IndirectPlans(directPlan) : null;
     this.#statements = statements;
   }
 
@@ -54,6 +69,7 @@ export class CommandPlans {
     if (text !== null && this.#statements.settings.length > 0)
       return this.#settingScript(run, text, inTransaction);
     const plan = text === null ? this.#executedPlan(run) : this.#planFor(text);
+    if (plan === null && run.code === CommandCode.stmtExecute) this.passUnplanned();
     if (plan !== null && run.code === CommandCode.stmtPrepare)
       this.#preparing = { plan, reading: dialect };
     const first = plan === null || this.#preparing !== null ? null : plan(inTransaction);
@@ -79,6 +95,12 @@ export class CommandPlans {
   /** The server has dropped all prepared statements of the session. */
   clear(): void {
     this.#prepared.clear();
+    this.#indirect?.clear();
+  }
+
+  /** A command goes to the server without a script, whatever it contains. */
+  passUnplanned(): void {
+    this.#indirect?.forgetPrepared();
   }
 
   #settingScript({ code }: Run, text: Uint8Array, inTransaction: boolean): Script {
@@ -123,52 +145,65 @@ export class CommandPlans {
   }
 
   #workFor(text: Uint8Array): Plan | null {
-    const { reading: dialect, soleStatement } = this.#statements;
-    const change = this.#changeIn(text);
-    if (change !== null) return (inTransaction) => keyScript(change, { inTransaction, dialect });
-    if (soleStatement === null) return this.#seriesPlan(text);
-    const { statement, spans } = soleStatement;
-    if (!/^(?:alter|create|flush|grant|revoke|set)$/.test(statement.word(0))) return null;
-    const written = writtenTextOf(fromLatin1(text), spans);
-    if (isDoubtful(statement)) return () => unchangedScript(statement, written);
-    return loggingScriptOf(statement, written) ?? denialScriptOf(statement, written);
-  }
-
-  #seriesPlan(text: Uint8Array): Plan | null {
-    const { rewrites, series } = this.#statements;
-    if (series.length === 0) return null;
-    const sql = fromLatin1(text);
-    const parts = series.map(({ statement, spans, end = sql.length }, index) => {
-      const start = (series[index - 1]?.end ?? -1) + 1;
-      const own = rewrites.filter((one) => start <= one.start && one.end <= end);
-      return {
-        sql: rewritten(sql.slice(0, end), own).slice(start),
-        script: denialScriptOf(statement, writtenTextOf(sql, spans)),
-      };
+    const { parts, rewrites, soleStatement } = this.#statements;
+    const listed = parts?.statements ?? [];
+    const verb = soleStatement?.statement.word(0) ?? '';
+    if (listed.length === 0 && !directVerbs.has(verb)) return null;
+    const command = { sql: fromLatin1(text), rewrites };
+    for (const procedure of parts?.procedures ?? []) this.#indirect?.define(procedure, command);
+    if (soleStatement !== null)
+      return this.#partPlan({ ...soleStatement, start: 0, end: undefined }, command);
+    if (!this.#isSentInPieces(command)) {
+      this.passUnplanned();
+      return null;
+    }
+    const planned = listed.flatMap((part) => {
+      const plan = this.#partPlan(part, command);
+      return plan === null ? [] : [{ ...part, plan }];
     });
-    if (parts.every(({ script }) => script === null)) return null;
-    return () => seriesScript(parts.map((part) => withCommand(part.script?.() ?? null, part.sql)));
+    return planned.length === 0 ? null : seriesPlan(command, planned);
   }
 
-  #changeIn(text: Uint8Array): SentKeyChange | null {
-    const { keyChange, rewrites, statementCount } = this.#statements;
-    if (keyChange === null) return null;
-    const { change, spans, isFirst } = keyChange;
-    const written = fromLatin1(text);
-    const nameOf = (at: number): string => writtenTextOf(written, spans)(at, at + 1);
-    const nameEnd = spans[change.nameAt.at(-1) ?? 0]?.end ?? 0;
-    const before = rewrites.filter(({ end }) => end <= nameEnd);
-    const position = statementCount === 1 ? 'alone' : 'first';
-    return {
-      ...change,
-      table: change.nameAt.map(nameOf).join('.'),
-      numberedColumn: change.numberedAt === null ? null : nameOf(change.numberedAt),
-      droppedColumns: change.droppedAt.map(nameOf),
-      sql: rewritten(written, rewrites),
-      changesAt: rewritten(written.slice(0, nameEnd), before).length,
-      position: isFirst ? position : 'later',
-    };
+  /** The client then gets no result before the last, so this is avoided for ordinary commands. */
+  #isSentInPieces({ sql }: CommandText): boolean {
+    const { parts, statementCount } = this.#statements;
+    if (parts === null || parts.hasLoad) return false;
+    const statements = parts.statements.map(({ statement }) => statement);
+    if (statements.filter(setsUpAccounts).length === statementCount) return true;
+    const indirect = this.#indirect;
+    if (indirect === null) return false;
+    const preparesDdl = (statement: Statement): boolean =>
+      statement.word(0) === 'prepare' && /\b(?:alter|create)\s/i.test(sql);
+    return statements.some(
+      (statement) =>
+        needsOwnTurn(statement) ||
+        indirect.runsPlanned(statement) ||
+        preparesDdl(statement) ||
+        (this.#statements.hasSetRole && createsRoutine(statement)),
+    );
   }
+
+  #partPlan(part: CommandPart, command: CommandText): Plan | null {
+    const indirect = this.#indirect;
+    if (indirect === null || !isIndirect(part.statement)) return directPlan(part, command);
+    return (inTransaction) => indirect.scriptFor(part, command.sql, inTransaction);
+  }
+}
+
+function directPlan(part: CommandPart, command: CommandText): Plan | null {
+  const { statement, spans } = part;
+  if (!directVerbs.has(statement.word(0))) return null;
+  const change = sentKeyChange(part, command);
+  const { dialect } = statement.context;
+  if (change !== null) return (inTransaction) => keyScript(change, { inTransaction, dialect });
+  const written = writtenTextOf(command.sql, spans);
+  if (isDoubtful(statement)) return () => unchangedScript(statement, written);
+  const plan = loggingScriptOf(statement, written) ?? denialScriptOf(statement, written);
+  if (!createsRoutine(statement)) return plan;
+  const nameAt = statement.after(statement.kindAt + 1, 'if', 'not', 'exists');
+  const prefix = statement.mark(nameAt + 1) === '.' ? written(nameAt, nameAt + 2) : '';
+  const routine = { sql: sentText(command, part.start, part.end), prefix };
+  return () => routineScript(routine, plan?.() ?? null);
 }
 
 function isSameReading(one: SessionReading, other: SessionReading): boolean {

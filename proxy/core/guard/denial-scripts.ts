@@ -1,9 +1,7 @@
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { importRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
-import { tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Script } from '../own-statements.ts';
 import { type Assignment, assignmentsOf } from './assignments.ts';
-import { emptyPasswordClauses } from './empty-password.ts';
 import { flushScriptOf } from './flush-script.ts';
 import { globalPrivileges, grantScript } from './grant-script.ts';
 import { namesOnlyLocalhost, withoutHostWarning } from './localhost-grant.ts';
@@ -11,7 +9,7 @@ import { refuse } from './refusal.ts';
 import { revokeScript } from './revoke-script.ts';
 import { activateRole, refusedAnswer } from './script-steps.ts';
 import { noChange, settingRewrites } from './setting-rewrites.ts';
-import { Statement } from './statement.ts';
+import type { Statement } from './statement.ts';
 import type { WrittenText } from './text-edits.ts';
 import { isUnchanged } from './unchanged-script.ts';
 
@@ -65,17 +63,14 @@ function setScriptOf(statement: Statement, written: WrittenText): (() => Script)
 function* passwordScript(statement: Statement, written: WrittenText): Script {
   const answer = yield null;
   if (answer.error !== ErrorNumber.dbAccessDenied) return answer;
-  const { context, tokens } = statement;
+  const { tokens } = statement;
   const toAt = statement.find(4, 'to');
   const equalsAt = tokens.findIndex((_, at) => statement.mark(at) === '=');
   const clause =
     equalsAt === -1
       ? `${written(3, toAt)} IDENTIFIED BY RANDOM PASSWORD ${written(toAt + 2)}`
       : `${written(3, equalsAt).replace(/:$/, '')} IDENTIFIED BY ${written(equalsAt + 1)}`;
-  const sql = `ALTER USER ${clause}`;
-  const isMarked =
-    emptyPasswordClauses(new Statement(tokensOf(sql, context.dialect), context)).length > 0;
-  const altered = yield isMarked ? `${sql}, ${clause}` : sql;
+  const altered = yield `ALTER USER ${clause}`;
   return altered.error === ErrorNumber.specificAccessDenied ? answer : altered;
 }
 

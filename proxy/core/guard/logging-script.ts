@@ -1,40 +1,49 @@
+import { hasTableOptions } from '../../../mysql-bridge/formats/sql/table-elements.ts';
 import type { Script } from '../own-statements.ts';
-import { likeScript } from './like-script.ts';
-import { withoutAnsiMode } from './script-steps.ts';
+import { refuse } from './refusal.ts';
+import { isInterrupted, refusedAnswer, withoutAnsiMode } from './script-steps.ts';
 import type { Statement } from './statement.ts';
 import type { WrittenText } from './text-edits.ts';
 
-// For some forms of CREATE TABLE, MySQL logs a text of its own that lacks table options, so that no
-// applier can get the same result. These scripts make MySQL log the whole result.
+// For some forms of CREATE TABLE, MySQL logs a text of its own that lacks a part of the table. The
+// leader adds what it can find out. These scripts avoid the rest, which it would have to roll back.
 
-/** The options of tables, indexes and partitions that MySQL does not log under the mode ANSI. */
-const optionWords =
-  /^(?:auto_increment|autoextend_size|avg_row_length|character|charset|checksum|collate|comment|compression|delay_key_write|encryption|invisible|key_block_size|m(?:ax|in)_rows|pack_keys|row_format|stats_\w+|tablespace|using|\w*engine_attribute)$/;
+const doubtfulMembers =
+  /^ {2}\S.* (?:enum|set)\('.*\?.*'\)(?! CHARACTER SET (?!utf8mb4|utf16|utf32|gb18030))/m;
+
+const membersRefusal = refuse('PROXY_NOT_REPLICATED', {
+  what: 'CREATE TABLE … LIKE a temporary table with ? or an emoji in an ENUM or SET',
+  reason: 'MySQL logs a question mark for both',
+  instead: 'write out the definition',
+});
 
 /** Null for a statement that needs no script. A prepared statement starts its script many times. */
 export function loggingScriptOf(statement: Statement, written: WrittenText): (() => Script) | null {
   if (statement.word(0) !== 'create' || statement.word(1) !== 'table') return null;
-  const nameAt = statement.after(2, 'if', 'not', 'exists');
-  const afterName = statement.afterName(nameAt);
-  const brackets = statement.mark(afterName) === '(' ? 1 : 0;
-  if (statement.word(afterName + brackets) !== 'like')
-    return mayLoseOptions(statement) ? () => withoutAnsiMode(null) : null;
-  const sourceAt = afterName + brackets + 1;
-  const afterSource = statement.afterName(sourceAt);
-  if (afterSource + brackets !== statement.tokens.length) return null;
-  if (brackets === 1 && statement.mark(afterSource) !== ')') return null;
-  const copy = {
-    head: written(0, afterName),
-    schema: afterName === nameAt + 1 ? null : written(nameAt, nameAt + 1),
-    source: written(sourceAt, afterSource),
-  };
-  return () => likeScript(copy);
+  const sourceAt = likeSourceOf(statement);
+  if (sourceAt !== null) return () => likeScript(written(sourceAt, statement.afterName(sourceAt)));
+  return mayLoseOptions(statement) ? () => withoutAnsiMode(null) : null;
 }
 
-/** Whether this is a CREATE TABLE … SELECT with options, and the SQL mode may be ANSI. */
-function mayLoseOptions(statement: Statement): boolean {
-  if (!statement.context.dialect.hasAnsiQuotes) return false;
-  const words = statement.tokens.map((_, at) => statement.word(at)).slice(2);
-  const queryAt = words.findIndex((word) => ['select', 'table', 'row'].includes(word));
-  return queryAt !== -1 && words.slice(0, queryAt).some((word) => optionWords.test(word));
+/** Whether the SQL mode may be ANSI, under which MySQL prints no options of a table. */
+export function mayLoseOptions(statement: Statement): boolean {
+  if (statement.word(0) !== 'create' || statement.word(1) !== 'table') return false;
+  const hasOptions = likeSourceOf(statement) !== null || hasTableOptions(statement);
+  return hasOptions && statement.context.dialect.hasAnsiQuotes;
+}
+
+/** The token index at which the name after LIKE begins. */
+function likeSourceOf(statement: Statement): number | null {
+  const { afterObject } = statement;
+  const at = afterObject + (statement.mark(afterObject) === '(' ? 1 : 0);
+  return statement.word(at) === 'like' ? at + 1 : null;
+}
+
+function* likeScript(source: string): Script {
+  const shown = yield `SHOW CREATE TABLE ${source}`;
+  if (isInterrupted(shown)) return shown;
+  const definition = shown.rows[0]?.[1] ?? '';
+  if (!definition.startsWith('CREATE TEMPORARY TABLE')) return null;
+  if (doubtfulMembers.test(definition)) return refusedAnswer(membersRefusal);
+  return yield* withoutAnsiMode(null);
 }

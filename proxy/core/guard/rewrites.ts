@@ -1,7 +1,6 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { SecondByteMask } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
 import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
-import { emptyPasswordClauses, writtenTwice } from './empty-password.ts';
 import { engineConversion, preparedEngineRewrites } from './engine-rewrites.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { settingRewrites } from './setting-rewrites.ts';
@@ -15,12 +14,6 @@ const patternEscape = /\\[_%\\]/g;
 export function rewritesOf(statement: Statement): readonly Rewrite[] {
   const verb = statement.word(0);
   if (verb === 'grant' || verb === 'revoke') return literalDatabase(statement);
-  if (verb === 'alter' && statement.word(1) === 'user')
-    return emptyPasswordClauses(statement).map((clause) => ({
-      ...clause,
-      write: writtenTwice,
-      otherwise: null,
-    }));
   if (verb === 'set') return settingRewrites(statement);
   if (verb === 'prepare') return preparedEngineRewrites(statement);
   return engineConversion(statement)?.rewrites ?? [];

@@ -1,15 +1,18 @@
 import { ByteReader } from '../../../base/bytes.ts';
-import { wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import {
+  ResponseHeader,
+  wireHeaderBytes,
+} from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { type ErrPacket, writeErr } from '../../../mysql-bridge/formats/protocol/err-packet.ts';
 import { lockConflicts } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
-import type { OwnAnswer, Script } from '../own-statements.ts';
+import { type OwnAnswer, payloadsOf, type Script, type ScriptStep } from '../own-statements.ts';
 import type { Refusal } from './refusal.ts';
 
 // Parts that several scripts share.
 
-export type ScriptSteps<Result> = Generator<string | null, Result, OwnAnswer>;
+export type ScriptSteps<Result> = Generator<ScriptStep, Result, OwnAnswer>;
 
 /** KILL QUERY, `lock_wait_timeout`, a deadlock: the client's statement would have met them too. */
 const interruptions: readonly number[] = [ErrorNumber.queryInterrupted, ...lockConflicts];
@@ -69,7 +72,10 @@ export function* answerOf(script: Script | null): ScriptSteps<OwnAnswer> {
 
 export function refusedAnswer({ code, text }: Refusal): OwnAnswer {
   return errorAnswer({
-    number: ErrorNumber.specificAccessDenied,
+    number:
+      code === 'PROXY_NOT_REPLICATED'
+        ? ErrorNumber.notSupportedYet
+        : ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: `${code}: ${text}`,
   });
@@ -101,6 +107,18 @@ export function statusOffset(packet: Uint8Array): number {
   reader.lengthEncodedInteger();
   reader.lengthEncodedInteger();
   return reader.offset;
+}
+
+/** The offset of the status in the last packet of a response that has not failed. */
+export function lastStatusOffset(response: Uint8Array): number {
+  const start = response.length - (payloadsOf(response).at(-1)?.length ?? 0) - wireHeaderBytes;
+  const isEof = response[start + wireHeaderBytes] === ResponseHeader.eof;
+  return start + (isEof ? wireHeaderBytes + 3 : statusOffset(response.subarray(start)));
+}
+
+/** The first byte of that status. */
+export function lastStatus(response: Uint8Array): number {
+  return response[lastStatusOffset(response)] ?? 0;
 }
 
 /** Adds a role to the active roles. Returns false if the account does not have it. */

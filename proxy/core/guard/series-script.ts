@@ -1,38 +1,71 @@
 import { concatBytes } from '../../../base/bytes.ts';
-import { ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
-import type { Script } from '../own-statements.ts';
-import { answerOf, statusOffset } from './script-steps.ts';
+import { ServerStatus, wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { payloadsOf, type Script } from '../own-statements.ts';
+import { answerOf, lastStatus, lastStatusOffset, withCommand } from './script-steps.ts';
+import { type CommandPart, type CommandText, sentText } from './sent-statement.ts';
 import type { Statement } from './statement.ts';
 
-// A command such as `CREATE USER …; GRANT RELOAD …; FLUSH PRIVILEGES` is run statement by
-// statement, so that each can have its script.
+// A command with several statements is sent in pieces if one of them needs a script, as in
+// `CREATE USER …; GRANT RELOAD …` or `DELETE FROM t …; ALTER TABLE t ADD id SERIAL`.
 
 const sequenceOffset = 3;
 
+/** Starts the script for one execution of a statement, if it needs one. */
+export type Plan = (inTransaction: boolean) => Script | null;
+
+export interface PlannedPart extends CommandPart {
+  readonly plan: Plan;
+}
+
 /** Whether the statement sets up accounts or databases, and is answered with one packet. */
-export function fitsSeries(statement: Statement): boolean {
+export function setsUpAccounts(statement: Statement): boolean {
   const begin = `${statement.word(0)} ${statement.word(1)} `;
   return (
-    /^(?:flush|grant|revoke|use|set (?:password|default)|(?:create|alter|drop|rename) (?:user|role|database|schema)) /.test(
+    /^(?:flush|grant|revoke|use|set (?:password|default|role)|(?:create|alter|drop|rename) (?:user|role|database|schema)) /.test(
       begin,
     ) && statement.find(0, 'random') === statement.tokens.length
   );
 }
 
-/** Answers as MySQL does: one packet for each statement, up to the first error. */
-export function* seriesScript(scripts: readonly Script[]): Script {
+/** Each of these statements runs with its script, and those between them run together. */
+export function seriesPlan(command: CommandText, parts: readonly PlannedPart[]): Plan {
+  const between = (start: number, end?: number): readonly Plan[] => {
+    const sql = sentText(command, start, end);
+    return /^[\s;]*$/.test(sql) ? [] : [() => withCommand(null, sql)];
+  };
+  const after = (part?: CommandPart): number => (part ? (part.end ?? command.sql.length) + 1 : 0);
+  const plans = parts.flatMap(({ plan, start, end }, at): readonly Plan[] => [
+    ...between(after(parts[at - 1]), Math.max(0, start - 1)),
+    (inTransaction) => withCommand(plan(inTransaction), sentText(command, start, end)),
+  ]);
+  const all = [...plans, ...between(after(parts.at(-1)))];
+  return (inTransaction) => seriesScript(all, inTransaction);
+}
+
+/** Answers as MySQL does: with the result of each statement, up to the first error. */
+function* seriesScript(plans: readonly Plan[], wasInTransaction: boolean): Script {
   // A client that has not allowed several statements in one command must get the syntax error.
   if ((yield 'DO 0; DO 0').error !== null) return null;
-  const packets: Uint8Array[] = [];
-  for (const script of scripts) {
-    const answer = yield* answerOf(script);
-    const packet = new Uint8Array(answer.bytes);
-    packets.push(packet);
-    packet[sequenceOffset] = packets.length;
-    if (answer.error !== null || packets.length === scripts.length)
-      return { ...answer, bytes: concatBytes(packets) };
-    const at = statusOffset(packet);
-    packet[at] = (packet[at] ?? 0) | ServerStatus.moreResultsExist;
+  const responses: Uint8Array[] = [];
+  let inTransaction = wasInTransaction;
+  for (const plan of plans) {
+    const answer = yield* answerOf(plan(inTransaction));
+    const response = new Uint8Array(answer.bytes);
+    responses.push(response);
+    if (answer.error !== null || responses.length === plans.length)
+      return { ...answer, bytes: renumbered(concatBytes(responses)) };
+    const status = lastStatus(response);
+    inTransaction = (status & ServerStatus.inTransaction) !== 0;
+    response[lastStatusOffset(response)] = status | ServerStatus.moreResultsExist;
   }
   return null;
+}
+
+function renumbered(packets: Uint8Array): Uint8Array {
+  let start = 0;
+  for (const [index, { length }] of payloadsOf(packets).entries()) {
+    packets[start + sequenceOffset] = index + 1;
+    start += wireHeaderBytes + length;
+  }
+  return packets;
 }

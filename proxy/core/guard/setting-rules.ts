@@ -109,7 +109,7 @@ export function hintRefusal(hint: string, context: Settings): Refusal | null {
 }
 
 /** Returns how a SET changes the lexing of later statements in the same command. */
-export function readingChanges(statement: Statement): Partial<SqlDialect> {
+export function readingChanges(statement: Statement): ReadingChange {
   const names = characterSetsOf(statement).map((name) => dialectOf('character_set_client', name));
   const assigned = assignmentsOf(statement).map(({ name, value }) =>
     value === null ? {} : dialectOf(name, value),
@@ -125,10 +125,12 @@ export function characterSetsOf(statement: Statement): readonly string[] {
     .map((at) => statement.name(statement.after(at + 1, 'set')));
 }
 
+type ReadingChange = Partial<SqlDialect & { readonly clientSet: string }>;
+
 /** Returns how the value of a session variable affects the lexing of SQL. */
-export function dialectOf(name: string, value: string): Partial<SqlDialect> {
+export function dialectOf(name: string, value: string): ReadingChange {
   if (name === 'character_set_client')
-    return { characterSet: doubleByteSetOf(value.toLowerCase()) };
+    return { characterSet: doubleByteSetOf(value.toLowerCase()), clientSet: value.toLowerCase() };
   if (name !== 'sql_mode') return {};
   return { hasEscapes: !/no_backslash_escapes/i.test(value), hasAnsiQuotes: /ansi/i.test(value) };
 }

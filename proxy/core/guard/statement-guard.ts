@@ -1,4 +1,5 @@
 import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { createsRoutine } from '../../../mysql-bridge/formats/sql/routine-creator.ts';
 import {
   type SqlDialect,
   SqlLexer,
@@ -7,12 +8,12 @@ import {
   usualDialect,
 } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { concernsAlters } from './alter-script.ts';
+import { CommandParts } from './command-parts.ts';
 import { DefinitionCollector } from './definition-collector.ts';
-import { type KeyChange, keyChangeOf } from './key-change.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
 import { rewritesOf } from './rewrites.ts';
-import { fitsSeries } from './series-script.ts';
+import { streamedRoutineRefusal } from './routine-script.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
 import { type GuardContext, Statement, type TrackedVariable } from './statement.ts';
 import { hasRules, statementRefusal } from './statement-rules.ts';
@@ -45,17 +46,9 @@ export type GuardOptions = Pick<
 export interface SessionReading extends SqlDialect {
   /** The default schema in lower case; empty when there is none. */
   readonly schema: string;
+  /** The name of `character_set_client`. */
+  readonly clientSet: string;
 }
-
-/** The first key change of a command. */
-export interface FoundKeyChange {
-  readonly change: KeyChange;
-  readonly spans: readonly TokenSpan[];
-  readonly isFirst: boolean;
-}
-
-/** `end` is the offset of the statement's semicolon, if it has one. */
-export type SeriesPart = PlacedStatement & { readonly end: number | undefined };
 
 /** The position of a cluster-wide setting's value in its command. */
 export type PlacedSetting = TokenSpan & { readonly name: string };
@@ -66,6 +59,8 @@ export type PlacedSetting = TokenSpan & { readonly name: string };
  * that is built on the server cannot be seen here; the node detects its effects afterwards.
  */
 export class StatementGuard {
+  /** The session may have other roles than at its login. */
+  hasSetRole = false;
   readonly #options: GuardOptions;
   readonly #definitions = new DefinitionCollector(() => this.#context());
   readonly #lexer = new SqlLexer(
@@ -86,9 +81,9 @@ export class StatementGuard {
   /** How many statements the current command has begun. */
   #statements = 0;
   #isWhole = false;
-  #keyChange: FoundKeyChange | null = null;
   #latest: PlacedStatement | null = null;
-  #series: SeriesPart[] = [];
+  /** Null until the command has a statement that the guard has read. */
+  #parts: CommandParts | null = null;
   #alters: PlacedStatement[] = [];
   #rewrites: PlacedRewrite[] = [];
   #settings: PlacedSetting[] = [];
@@ -101,7 +96,7 @@ export class StatementGuard {
   /** A stored program sets its variables only when it runs, so it gets a map of its own. */
   #variables = this.#sessionVariables;
   /** The state that the server has reported, or that follows from commands which succeeded. */
-  #known: SessionReading = { ...usualDialect, schema: '' };
+  #known: SessionReading = { ...usualDialect, schema: '', clientSet: 'utf8mb4' };
   /** The state that results if the statements read so far in the current command succeed. */
   #expected: SessionReading = this.#known;
 
@@ -113,18 +108,14 @@ export class StatementGuard {
     return this.#known;
   }
 
-  get keyChange(): FoundKeyChange | null {
-    return this.#keyChange;
-  }
-
   /** Null unless the current command is one statement, all of which was read. */
   get soleStatement(): PlacedStatement | null {
     return this.#isWhole && this.#statements === 1 ? this.#latest : null;
   }
 
-  /** Empty unless the current command has several statements, which can be sent one by one. */
-  get series(): readonly SeriesPart[] {
-    return this.#statements > 1 && this.#series.length === this.#statements ? this.#series : [];
+  /** The statements of the current command that may get a script; null if it has none. */
+  get parts(): CommandParts | null {
+    return this.#parts;
   }
 
   /** The statements of the current command that `alter-script.ts` must see. */
@@ -229,9 +220,8 @@ export class StatementGuard {
     this.#spans = [];
     this.#refusal = null;
     this.#statements = 0;
-    this.#keyChange = null;
     this.#latest = null;
-    this.#series = [];
+    this.#parts = null;
     this.#alters = [];
     this.#rewrites = [];
     this.#settings = [];
@@ -283,12 +273,18 @@ export class StatementGuard {
   #endStatement(end?: number): void {
     // A statement that was checked by its beginning is not checked again.
     if (!this.#isChecked) this.#check();
-    if (this.#isWhole && this.#latest?.spans === this.#spans && fitsSeries(this.#latest.statement))
-      this.#series.push({ ...this.#latest, end });
+    const isRead = this.#program === null && this.#latest?.spans === this.#spans;
     this.#isChecked = false;
     this.#tokens = [];
     this.#spans = [];
     if (this.#refusal === null && this.#program?.isComplete === true) this.#endProgram();
+    if (this.#program === null && (isRead || end !== undefined || this.#parts !== null))
+      this.#ownParts().endStatement(isRead ? this.#latest : null, end);
+  }
+
+  #ownParts(): CommandParts {
+    this.#parts ??= new CommandParts();
+    return this.#parts;
   }
 
   #endProgram(): void {
@@ -314,6 +310,7 @@ export class StatementGuard {
       serverSettings,
       schema: this.#expected.schema,
       dialect: this.#expected,
+      clientSet: this.#expected.clientSet,
       isLoadingDump: this.#isLoadingDump,
       variables: this.#variables,
     };
@@ -333,11 +330,13 @@ export class StatementGuard {
     const refusal = statementRefusal(statement);
     // A refused statement is rewritten too, because its script may still let it pass.
     const unrewritten = this.#rewrite(statement, 0);
-    this.#refusal = refusal ?? unrewritten;
+    const lacksScript = this.hasSetRole && !this.#isWhole && createsRoutine(statement);
+    this.#refusal = refusal ?? unrewritten ?? (lacksScript ? streamedRoutineRefusal : null);
     if (this.#refusal !== null) return;
     if (this.#program === null) this.#record(statement);
     else {
       this.#variables = new Map();
+      this.#ownParts().beginProgram(this.#latest);
       this.#checkProgramPart(this.#program, bodyAt ?? 0);
     }
   }
@@ -359,6 +358,7 @@ export class StatementGuard {
     const at = program.read(this.#statement(), from);
     const statement = this.#statement(at);
     const refusal = statementRefusal(statement) ?? this.#rewrite(statement, at);
+    this.#ownParts().takeProgramPart({ statement, spans: this.#spans.slice(at) });
     // A program of a dump is never left out, because an application may rely on it.
     if (refusal !== null) this.#refusal = { ...refusal, isSkippedInDumps: false };
   }
@@ -375,19 +375,16 @@ export class StatementGuard {
   #record(statement: Statement): void {
     if (statement.word(0) === 'use') this.chooseSchema(statement.name(1));
     if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
+    this.hasSetRole ||= statement.word(0) === 'set' && statement.word(1) === 'role';
     const edge = dumpEdge(statement);
     if (edge !== null) this.#isLoadingDump = edge === 'begins';
     if (this.#options.collectsAlters === true && this.#isWhole && concernsAlters(statement))
       this.#alters.push({ statement, spans: this.#spans });
-    const change = keyChangeOf(statement);
-    // After a USE in the same command, the table's name means another table than it does now.
-    if (change === null || !this.#isWhole || this.#expected.schema !== this.#known.schema) return;
-    this.#keyChange ??= { change, spans: this.#spans, isFirst: this.#statements === 1 };
   }
 }
 
 function isSeen(firstWord: string): boolean {
-  return firstWord === 'use' || hasRules(firstWord);
+  return /^(?:use|execute|deallocate)$/.test(firstWord) || hasRules(firstWord);
 }
 
 /** The commonest statement is recognized without the lexer: one SELECT without a hint. */

@@ -1,7 +1,7 @@
 import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { objectionToDdl } from '../../../mysql-bridge/formats/sql/unrepeatable-ddl.ts';
 import { accountRefusal, definerRefusal } from './account-rules.ts';
 import { variableRead } from './assignments.ts';
-import { computedRefusal } from './computed-rules.ts';
 import { groupedNumbersRefusal } from './engine-rewrites.ts';
 import { fixedRefusal, fixedWords } from './fixed-rules.ts';
 import { maintenanceRefusal, maintenanceWords } from './maintenance-rules.ts';
@@ -19,7 +19,11 @@ const variablesMax = 100;
 type Rule = (statement: Statement) => Refusal | null;
 
 const definitionRules: readonly Rule[] = [definitionRefusal, tableRefusal];
-const tableRules: readonly Rule[] = [...definitionRules, computedRefusal, groupedNumbersRefusal];
+const tableRules: readonly Rule[] = [
+  ...definitionRules,
+  unrepeatableRefusal,
+  groupedNumbersRefusal,
+];
 
 /** The rules by the first word of a statement. Other statements pass unchecked. */
 const rules: ReadonlyMap<string, readonly Rule[]> = new Map<string, readonly Rule[]>([
@@ -138,6 +142,11 @@ function definitionRefusal(statement: Statement): Refusal | null {
     });
   }
   return definerRefusal(statement);
+}
+
+function unrepeatableRefusal(statement: Statement): Refusal | null {
+  const objection = objectionToDdl(statement, statement.context.clientSet ?? 'utf8mb4');
+  return objection && refuse('PROXY_NOT_REPLICATED', objection);
 }
 
 /** `WITH … UPDATE`, `WITH … DELETE`. */

@@ -55,7 +55,7 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
   // Two equal readings of `timestamp` mean that the session has set it.
   if (Number(timestamp) === Number(values.get('timestamp')) || values.get('insert_id') !== '0')
     return 'it has set timestamp or insert_id';
-  const watched = { reported: record.untrackedCalls, values, defaults: environment.defaults };
+  const watched = { reported: record.reportedVariables, values, defaults: environment.defaults };
   const variables = yield* withStrictMode(plain, watched);
   if (variables === null) return cannotCarry('innodb_strict_mode');
   const seeds = yield* readSeeds(watched);

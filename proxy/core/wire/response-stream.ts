@@ -5,7 +5,7 @@ import {
   wireHeaderBytes,
 } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
-import type { ClientErrorCode, KillNotice } from '../client-error.ts';
+import type { ClientErrorCode, StatementKill } from '../client-error.ts';
 import { asAnswer, isAbortError, isSessionEndError } from '../final-error.ts';
 import type { ResponseShape } from './command-table.ts';
 import { PacketWalker } from './packet-walker.ts';
@@ -39,7 +39,7 @@ export class ResponseStream {
   #hasAbortError = false;
   #hasUnsolicitedError = false;
   #hasSessionEndError = false;
-  #killNotice: KillNotice | null = null;
+  #killNotice: StatementKill | null = null;
 
   /**
    * `capabilities` are those that the client and the server have. With `listener` the server
@@ -141,7 +141,7 @@ export class ResponseStream {
   }
 
   /** Only an error of the server is replaced, so a statement that has committed keeps its OK. */
-  expectKill(notice: KillNotice): void {
+  expectKill(notice: StatementKill): void {
     if (this.endCode === null) this.#killNotice = notice;
   }
 

@@ -7,8 +7,8 @@ import { SessionUnderTest } from './session-under-test.ts';
 import { greetingConnectionId, modern, query, Response } from './wire.ts';
 
 const refusal: ProxyClientError = { code: 'PROXY_NOT_REPLICATED', detail: 'it is refused' };
-const procedure = 'CREATE PROCEDURE p() CALL q()';
-const streamed = `DO '${'x'.repeat(40_000)}'; ${procedure}`;
+const program = 'CREATE TRIGGER g AFTER DELETE ON t FOR EACH ROW CALL q()';
+const streamed = `DO '${'x'.repeat(40_000)}'; ${program}`;
 
 /** A session whose client has sent this command in small pieces. */
 function sending(sql: string, isLocal = true): SessionUnderTest {
@@ -20,7 +20,9 @@ function sending(sql: string, isLocal = true): SessionUnderTest {
 }
 
 function questionsOf(session: SessionUnderTest): readonly DefinitionQuestion[] {
-  return session.controlEffects.flatMap((one) => (one.kind === 'review' ? [one.question] : []));
+  return session.controlEffects.flatMap((one) =>
+    one.kind === 'review' && 'statements' in one.question ? [one.question] : [],
+  );
 }
 
 function answer(session: SessionUnderTest, verdict: ProxyClientError | null, nth = 0): void {
@@ -41,7 +43,7 @@ test.for<readonly [string, readonly string[]]>([
   ],
   ['SET sql_mode = ANSI; ALTER TABLE "a""b" FORCE', ['ALTER TABLE `a"b` FORCE']],
   ["PREPARE s FROM 'CREATE INDEX i ON t (a)'", ['CREATE INDEX i ON t ( a )']],
-  [streamed, ['CREATE PROCEDURE p ( ) CALL q ( )']],
+  [streamed, ['CREATE TRIGGER g AFTER DELETE ON t FOR EACH ROW CALL q ( )']],
 ])('the node is asked about the definitions of command %#', ([sql, statements]) => {
   expect(questionsOf(sending(sql))).toEqual([
     {
@@ -74,10 +76,10 @@ test.for([
 });
 
 test('a node that forwards the session leaves the review to the node of the server', () => {
-  expect(sending(procedure, false).toServer).toEqual(query(procedure));
+  expect(sending(program, false).toServer).toEqual(query(program));
 });
 
-test.for([procedure, streamed])('command %# is complete only after its review', (sql) => {
+test.for([program, streamed])('command %# is complete only after its review', (sql) => {
   const session = sending(sql);
   session.client(query('DO 1'));
   expect(session.toServer.length).toBeLessThan(query(sql).length);
@@ -88,7 +90,7 @@ test.for([procedure, streamed])('command %# is complete only after its review', 
 });
 
 test('a refused program of 500 KiB never reaches the server, and its session goes on', () => {
-  const session = sending(`${procedure} /* ${'x'.repeat(500_000)} */`);
+  const session = sending(`${program} /* ${'x'.repeat(500_000)} */`);
   session.client(query('DO 1'));
   answer(session, refusal);
   expect(fromLatin1(session.toClient)).toContain('PROXY_NOT_REPLICATED: it is refused');
@@ -103,12 +105,12 @@ test('a session ends if the server has the beginning of a refused command', () =
 });
 
 test('a verdict from before a move does not send the command', () => {
-  const session = sending(procedure);
+  const session = sending(program);
   session.step({ kind: 'left' });
   answer(session, null);
   session.step({ kind: 'arrived', statementIds: [] });
   answer(session, null);
   expect(session.toServer).toHaveLength(0);
   answer(session, null, 1);
-  expect(session.toServer).toEqual(query(procedure));
+  expect(session.toServer).toEqual(query(program));
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '../../../../base/bytes.ts';
+import { keyChangeOf } from '../../../../mysql-bridge/formats/sql/key-change.ts';
 import { sessionSettings } from '../../../../proxy/core/guard/session-settings.ts';
 import { StatementGuard } from '../../../../proxy/core/guard/statement-guard.ts';
 
@@ -426,12 +427,12 @@ test.each([
   ['ALTER TABLE t ADD a INT, AUTO_INCREMENT 5', null],
   ['ALTER TABLE t ADD serial INT, ADD INDEX serial (serial)', null],
   ["ALTER TABLE t COMMENT 'primary key'", null],
-  ['USE other; ALTER TABLE t ADD id SERIAL', null],
+  ['USE other; ALTER TABLE t ADD id SERIAL', { numbersRows: true }],
 ])('the key change of %s', (sql, change) => {
   const guard = guardOf('read-write');
   guard.begin(utf8(sql), whole);
-  if (change === null) expect(guard.keyChange).toBeNull();
-  else expect(guard.keyChange?.change).toMatchObject(change);
+  const found = guard.parts?.statements.flatMap(({ statement }) => keyChangeOf(statement) ?? []);
+  expect(found).toMatchObject(change === null ? [] : [change]);
 });
 
 test.each([
