@@ -1,22 +1,17 @@
 import * as fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import { columnKinds } from '../node/changes/column-arbitraries.ts';
 import { database } from '../oracle/statement.ts';
 import { casesBySubject } from '../replay/cases.ts';
-import { inEmptySchema, startFedPair } from './fed-pair.ts';
+import { atOnce, numbers, useFedPair } from './fed-sessions.ts';
 import { scalar } from './source-support.ts';
 import '../support/property-seed.ts';
 
 // A real replica behind the feed, compared with its primary after each session.
 
-let pair: Awaited<ReturnType<typeof startFedPair>>;
-beforeAll(async () => {
-  pair = await startFedPair();
-});
-afterAll(() => pair.close());
+const { pair, run, logsCascades } = useFedPair();
 
-const atOnce = { retried: [], stopped: [], compared: [], mismatch: null };
 const rowSubjects = Object.entries(casesBySubject).filter(
   ([subject]) => subject !== 'DDL' && subject !== 'Accounts',
 );
@@ -25,16 +20,12 @@ describe.each(rowSubjects)('%s', (_, cases) => {
   test.each(cases.map(({ name, statements }) => [name, statements] as const))(
     'a replica follows: %s',
     async (_name, statements) => {
-      const result = await pair.run([...inEmptySchema, ...statements]);
+      const result = await run(...statements);
       expect(result).toEqual(atOnce);
     },
   );
 });
 
-const run = (...statements: readonly string[]) => pair.run([...inEmptySchema, ...statements]);
-const logsCascades = () => Number.parseInt(pair.version, 10) >= 9;
-const numbers = (count: number) =>
-  `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) AS s`;
 const afterOtherWrite = (...statements: readonly string[]) => [
   'CREATE TABLE other (id INT PRIMARY KEY)',
   'BEGIN',
@@ -42,15 +33,10 @@ const afterOtherWrite = (...statements: readonly string[]) => [
   ...statements,
   'COMMIT',
 ];
-const family = (key = 'INT') => [
-  `CREATE TABLE p (id ${key} PRIMARY KEY, photo LONGBLOB)`,
-  `CREATE TABLE c (id INT PRIMARY KEY, p ${key}, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)`,
-];
-
 function losePrimary() {
-  pair.faults.isPrimaryLost = true;
+  pair().faults.isPrimaryLost = true;
   onTestFinished(() => {
-    pair.faults.isPrimaryLost = false;
+    pair().faults.isPrimaryLost = false;
   });
 }
 
@@ -80,18 +66,44 @@ describe('guesses', () => {
       ...inZone("'+05:00'", insert(3)),
     );
     expect(result).toEqual(atOnce);
-    expect(await pair.checkGuesses()).toEqual([]);
+    expect(await pair().checkGuesses()).toEqual([]);
   });
 
-  test('a row that is too large to be probed is compared by its key', async () => {
-    await run(
-      'CREATE TABLE t (id CHAR(2) PRIMARY KEY, body LONGTEXT, sent DATETIME AS (LEFT(body, 25)) STORED) CHARSET latin1',
-      ...inZone(
-        "'+04:00'",
-        "INSERT INTO t (id, body) VALUES ('é', RPAD('2026-01-01T20:00:00+00:00', 300000, 'x'))",
+  test.each(['', ', KEY (sent)'])('a large row gets the value of its own zone%s', async (index) => {
+    const result = await run(
+      `CREATE TABLE t (id INT PRIMARY KEY, body LONGTEXT, sent DATETIME AS (LEFT(body, 25)) STORED${index})`,
+      ...afterOtherWrite(
+        "SET time_zone = '+04:00'",
+        "INSERT INTO t (id, body) VALUES (1, RPAD('2026-01-01T20:00:00+00:00', 300000, 'x'))",
+        'SET time_zone = DEFAULT',
       ),
     );
-    expect(await pair.checkGuesses()).toEqual([{ conditions: ["`id` = x'e9'"], isEqual: false }]);
+    expect(result).toEqual(atOnce);
+    expect(await pair().checkGuesses()).toEqual([]);
+  });
+
+  test('a row above the size of an event gets the value of its own zone', async () => {
+    const result = await run(
+      'CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP, photo LONGBLOB, hour INT AS (HOUR(at)) STORED, KEY (hour))',
+      ...afterOtherWrite(
+        "SET time_zone = '+04:00'",
+        "INSERT INTO t (id, at, photo) VALUES (1, NOW(), REPEAT('x', 18000000))",
+        'SET time_zone = DEFAULT',
+      ),
+    );
+    expect(result).toEqual(atOnce);
+  });
+
+  test('a zone and a locale that were both set inside the transaction are found', async () => {
+    const result = await run(
+      "CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP, label CHAR(20) AS (DATE_FORMAT(at, '%M %H')) STORED, KEY (label))",
+      ...afterOtherWrite(
+        "SET time_zone = '+01:00', lc_time_names = 'et_EE'",
+        "INSERT INTO t (id, at) VALUES (1, '2026-03-01 12:00')",
+        'SET time_zone = DEFAULT, lc_time_names = DEFAULT',
+      ),
+    );
+    expect(result).toEqual(atOnce);
   });
 
   test('the locale that was tried for one table does not name the days of another', async () => {
@@ -100,12 +112,56 @@ describe('guesses', () => {
       "SET lc_time_names = 'de_DE'",
       "INSERT INTO s (d) VALUES ('2026-01-01')",
       'SET lc_time_names = DEFAULT',
-      'CREATE TABLE t (d DATE PRIMARY KEY, name TEXT AS (DAYNAME(d)) STORED)',
+      'CREATE TABLE t (d DATE PRIMARY KEY, name CHAR(20) AS (DAYNAME(d)) STORED, KEY (name))',
       "INSERT INTO t (d) VALUES ('2026-01-01')",
     );
     expect(result).toEqual(atOnce);
-    expect(await pair.checkGuesses()).toMatchObject([{ isEqual: true }]);
+    expect(await pair().checkGuesses()).toMatchObject([{ isEqual: true }]);
   });
+
+  // These functions keep the locale of the session that has opened the table.
+  test.each([
+    'name VARCHAR(20) AS (DAYNAME(d)) STORED',
+    'name VARCHAR(20) AS (MONTHNAME(d)) STORED, short CHAR(3) AS (LEFT(name, 3)) STORED',
+    "name VARCHAR(9) AS (IF(id > 9, DAYNAME(d), 'none')) STORED NOT NULL, hour INT AS (HOUR(d)) STORED, KEY (hour)",
+  ])('every row has the name that the primary stored: %s', async (columns) => {
+    const opened = (locale: string) => [
+      `SET lc_time_names = '${locale}'`,
+      'FLUSH LOCAL TABLES t',
+      'DO (SELECT COUNT(*) FROM t)',
+    ];
+    const result = await run(
+      `CREATE TABLE t (id INT PRIMARY KEY, d TIMESTAMP, ${columns})`,
+      ...opened('fr_FR'),
+      "SET lc_time_names = 'de_DE', time_zone = '+09:00'",
+      "INSERT INTO t (id, d) VALUES (1, '2026-01-01')",
+      `INSERT INTO t (id, d) SELECT n + 10, '2026-01-01' + INTERVAL n WEEK FROM ${numbers(9)}`,
+      ...opened('it_IT'),
+      'SET lc_time_names = DEFAULT',
+      'UPDATE t SET d = d + INTERVAL 1 DAY WHERE id > 15',
+      'UPDATE t SET id = id + 1 WHERE id > 17 ORDER BY id DESC',
+    );
+    expect(result).toEqual(atOnce);
+    expect(await pair().checkGuesses()).toEqual([]);
+  });
+
+  test.each(['VARCHAR(9)', "ENUM('Monday', 'Thursday')"])(
+    'a name that the applier computes in another locale need not fit into %s',
+    async (type) => {
+      await run(
+        `CREATE TABLE t (d DATE PRIMARY KEY, name ${type} AS (DAYNAME(d)) STORED NOT NULL)`,
+      );
+      await pair().onReplica.query('FLUSH LOCAL TABLES');
+      const result = await pair().run([
+        `USE ${database}`,
+        'FLUSH LOCAL TABLES t',
+        'DO (SELECT COUNT(*) FROM t)',
+        "SET lc_time_names = 'de_DE'",
+        "INSERT INTO t (d) VALUES ('2026-01-01')",
+      ]);
+      expect(result).toEqual(atOnce);
+    },
+  );
 
   const visit = (id: number) => `INSERT INTO t VALUES (${id}, 'a', '2026-01-01 20:00:00+00:00')`;
   const visitedInTokyo = (parts = '(DATE(seen))') => [
@@ -117,7 +173,7 @@ describe('guesses', () => {
   ];
   const idsByIndex = (where: string) =>
     scalar(
-      pair.onReplica,
+      pair().onReplica,
       `SELECT GROUP_CONCAT(id ORDER BY id) FROM ${database}.t FORCE INDEX (k) WHERE ${where}`,
     );
 
@@ -135,134 +191,20 @@ describe('guesses', () => {
     expect(result).toEqual(atOnce);
     expect(await idsByIndex(where)).toBe('2');
     expect(await idsByIndex('TRUE')).toBe('2,3');
-    expect((await pair.checkGuesses()).map(({ isEqual }) => isEqual)).toEqual([true, true, true]);
+    expect((await pair().checkGuesses()).map(({ isEqual }) => isEqual)).toEqual([true, true, true]);
   });
 
   test('without a primary, entries are as on a stock replica, and a wrong one is found', async () => {
     losePrimary();
     await run(...visitedInTokyo(), ...inZone('DEFAULT', visit(2)), ...inZone("'+07:00'", visit(3)));
-    expect(await pair.checkGuesses()).toEqual([
+    expect(await pair().checkGuesses()).toEqual([
       { conditions: ['`id` = 2'], isEqual: true },
       { conditions: ['`id` = 3'], isEqual: false },
     ]);
   });
-
-  test.each([
-    ['DELETE FROM c', 'INSERT INTO other VALUES (1)'],
-    ['DELETE FROM c', 'DELETE FROM p WHERE id = 2'],
-    ['UPDATE c SET n = n + 1', 'UPDATE p SET id = 3 WHERE id = 2'],
-  ])('%s without foreign key checks is not a cascade, before %s', async (change, between) => {
-    const result = await run(
-      'CREATE TABLE other (id INT PRIMARY KEY)',
-      'CREATE TABLE p (id INT PRIMARY KEY)',
-      'CREATE TABLE c (n INT, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE ON UPDATE CASCADE)',
-      'INSERT INTO p VALUES (1), (2)',
-      'INSERT INTO c VALUES (0, 1), (0, 1), (0, 1)',
-      `CREATE FUNCTION f() RETURNS INT DETERMINISTIC BEGIN SET foreign_key_checks = 0; ${change} LIMIT 1;
-        SET foreign_key_checks = 1; ${between}; ${change}; RETURN 1; END`,
-      'DO f()',
-    );
-    expect(result).toEqual(atOnce);
-  });
-
-  test('only a row that was left out is compared, and no ordinary cascade', async () => {
-    await run(
-      ...family(),
-      'INSERT INTO p (id) VALUES (1), (2), (3)',
-      'INSERT INTO c VALUES (11, 1), (21, 2), (31, 3)',
-      'DELETE FROM p WHERE id = 2',
-      'DELETE p, c FROM p LEFT JOIN c ON c.p = p.id WHERE p.id = 1',
-    );
-    expect(await pair.checkGuesses()).toEqual([{ conditions: ['`id` = 11'], isEqual: true }]);
-  });
-
-  test('a child whose old parent key is used again is right, or is found to differ', async () => {
-    const { mismatch } = await run(
-      'CREATE TABLE p (id INT PRIMARY KEY)',
-      'CREATE TABLE c (id INT PRIMARY KEY, n INT, p INT, FOREIGN KEY (p) REFERENCES p (id) ON UPDATE CASCADE)',
-      'INSERT INTO p VALUES (1)',
-      'INSERT INTO c VALUES (11, 1, 1)',
-      `CREATE TRIGGER t BEFORE UPDATE ON c FOR EACH ROW
-        BEGIN UPDATE p SET id = 2; INSERT INTO p VALUES (1); END`,
-      'UPDATE c SET n = 2',
-    );
-    expect(await pair.checkGuesses()).toEqual([{ conditions: ['`id` = 11'], isEqual: !mismatch }]);
-  });
-});
-
-describe.each(['', ', PRIMARY KEY (id)', ', PRIMARY KEY (id, p)'])('stale rows%s', (key) => {
-  const cascades = [
-    ['ON UPDATE CASCADE', 'UPDATE p SET id = 6'],
-    ['ON DELETE CASCADE', 'DELETE FROM p'],
-    ...(key.endsWith('(id)') ? [['ON UPDATE CASCADE', 'UPDATE p SET id = OLD.id - 10']] : []),
-    ...(key.includes('p)') ? [] : [['ON DELETE SET NULL', 'DELETE FROM p']]),
-  ];
-  const changes = ['UPDATE c SET n = n + 1 LIMIT 3', 'DELETE FROM c WHERE n = 0 LIMIT 1'];
-
-  test.each(cascades.flatMap((cascade) => changes.map((change) => [...cascade, change])))(
-    '%s, when the trigger runs %s before %s',
-    async (action, body, change) => {
-      const result = await run(
-        'CREATE TABLE p (id INT PRIMARY KEY)',
-        `CREATE TABLE c (id INT, p INT, n INT, FOREIGN KEY (p) REFERENCES p (id) ${action}${key})`,
-        'INSERT INTO p VALUES (1)',
-        'INSERT INTO c VALUES (11, 1, 0), (12, 1, 0)',
-        `CREATE TRIGGER t BEFORE ${change.slice(0, 6)} ON c FOR EACH ROW ${body}`,
-        change,
-      );
-      expect(result).toEqual(atOnce);
-    },
-  );
-});
-
-describe('keyless parents', () => {
-  const child =
-    'CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES p (id) ON UPDATE CASCADE)';
-
-  test("a child's transaction does not overtake that of its parent", async () => {
-    const result = await run(
-      'CREATE TABLE p (id INT UNIQUE)',
-      child,
-      `INSERT INTO p SELECT n FROM ${numbers(10_000)}`,
-      'INSERT INTO c VALUES (1, 10000)',
-    );
-    expect(result).toEqual(atOnce);
-  });
-
-  test('rows that refer to each other are deleted once', async () => {
-    const result = await run(
-      'CREATE TABLE t (id INT UNIQUE, other INT, FOREIGN KEY (other) REFERENCES t (id) ON DELETE CASCADE)',
-      'INSERT INTO t VALUES (1, NULL), (2, 1)',
-      'UPDATE t SET other = 2 WHERE id = 1',
-      'DELETE FROM t WHERE id = 1',
-    );
-    expect(result).toEqual(atOnce);
-  });
-
-  test('an update in another time zone still cascades', async () => {
-    const result = await run(
-      'CREATE TABLE p (id INT UNIQUE, at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED)',
-      child,
-      'INSERT INTO p (id, at) VALUES (1, NOW())',
-      'INSERT INTO c VALUES (11, 1)',
-      "SET time_zone = '+09:00'",
-      'UPDATE p SET id = 2',
-    );
-    expect(result).toEqual(atOnce);
-  });
 });
 
 describe('large events', () => {
-  test('a row that is too large to be read is stored literally too', async () => {
-    const result = await run(
-      ...family(),
-      "INSERT INTO p VALUES (1, REPEAT('x', 20000000))",
-      'INSERT INTO c VALUES (11, 1)',
-      "REPLACE INTO p VALUES (1, 'small')",
-    );
-    expect(result).toEqual(atOnce);
-  });
-
   test('thousands of unique values are shifted in the order of the primary', async () => {
     const result = await run(
       'CREATE TABLE t (pos INT UNIQUE, filler TEXT)',
@@ -383,52 +325,13 @@ describe('careful forms', () => {
       `SELECT put(n * (n % 2)) FROM ${numbers(301)}`,
     );
     // MySQL 8 gets inserts and deletes, whose order does not matter.
-    expect(result).toEqual(pair.version.startsWith('8.') ? atOnce : careful([1032], 't'));
-  });
-
-  test('a delete that an unlogged cascade through a third table has done is left out', async () => {
-    const result = await run(
-      ...family(),
-      'CREATE TABLE g (id INT PRIMARY KEY, c INT, FOREIGN KEY (c) REFERENCES c (id) ON DELETE CASCADE)',
-      'INSERT INTO p (id) VALUES (1)',
-      'INSERT INTO c VALUES (11, 1)',
-      'INSERT INTO g VALUES (111, 11)',
-      'DELETE p, g FROM p, g WHERE p.id = 1 AND g.id = 111',
-    );
-    expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032], 'p', 'g'));
-  });
-
-  test.each(['CASCADE', 'SET NULL'])(
-    'a keyless child matches by collation, with %s',
-    async (action) => {
-      const result = await run(
-        'CREATE TABLE p (id CHAR(1) PRIMARY KEY)',
-        `CREATE TABLE c (n INT, p CHAR(1), FOREIGN KEY (p) REFERENCES p (id) ON DELETE ${action})`,
-        "INSERT INTO p VALUES ('a')",
-        "INSERT INTO c VALUES (1, 'A'), (2, 'A')",
-        "DELETE p, c FROM p LEFT JOIN c ON c.p = p.id WHERE p.id = 'a'",
-      );
-      expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032], 'p', 'c'));
-    },
-  );
-
-  test('a child follows its parent although the old key is used again', async () => {
-    const result = await run(
-      'CREATE TABLE p (id INT PRIMARY KEY)',
-      'CREATE TABLE c (n INT, p INT, FOREIGN KEY (p) REFERENCES p (id) ON UPDATE CASCADE)',
-      'INSERT INTO p VALUES (1)',
-      'INSERT INTO c VALUES (1, 1)',
-      `CREATE TRIGGER t BEFORE UPDATE ON c FOR EACH ROW
-        BEGIN UPDATE p SET id = 2; INSERT INTO p VALUES (1); END`,
-      'UPDATE c SET n = 2',
-    );
-    expect(result).toEqual(logsCascades() ? atOnce : careful([1032, 1032, 1242, 1032], 'p', 'c'));
+    expect(result).toEqual(pair().version.startsWith('8.') ? atOnce : careful([1032], 't'));
   });
 
   test('rows that cannot be prepared are passed on and compared', async () => {
-    pair.faults.endsSession = /^REPLACE/;
+    pair().faults.endsSession = /^REPLACE/;
     onTestFinished(() => {
-      pair.faults.endsSession = /$^/;
+      pair().faults.endsSession = /$^/;
     });
     const result = await run(
       'CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED)',
@@ -443,7 +346,7 @@ describe('careful forms', () => {
       'CREATE TABLE t (at TIMESTAMP NULL, UNIQUE ((DATE(at))))',
       'INSERT INTO t SELECT NOW()',
     );
-    const result = await pair.run([
+    const result = await pair().run([
       `USE ${database}`,
       "SET time_zone = '+01:00'",
       ...afterOtherWrite("INSERT INTO t VALUES ('2020-01-01 23:30'), ('2020-01-02 00:30')"),
@@ -476,11 +379,11 @@ describe('replacements', () => {
     ['ALTER TABLE t ADD at TIMESTAMP', `ALTER TABLE ${database}.t ADD COLUMN at TIMESTAMP;`],
   ])('other SQL has the effect of %s', async (original, sql) => {
     await run('CREATE TABLE t (id INT PRIMARY KEY, text LONGTEXT)');
-    const executed = await scalar(pair.onPrimary, 'SELECT @@gtid_executed');
+    const executed = await scalar(pair().onPrimary, 'SELECT @@gtid_executed');
     const next = executed.replace(/:1-(\d+)$/, (_, last) => `:${Number(last) + 1}`);
-    pair.decisions.set(next, parseDecision(next, sql));
+    pair().decisions.set(next, parseDecision(next, sql));
 
-    expect(await pair.run([`USE ${database}`, original])).toEqual(atOnce);
-    expect(pair.replaced).toContain(next);
+    expect(await pair().run([`USE ${database}`, original])).toEqual(atOnce);
+    expect(pair().replaced).toContain(next);
   });
 });

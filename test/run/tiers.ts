@@ -12,6 +12,8 @@ export type Part = Stage | string;
 const olderMysqlSeries: readonly string[] = ['8.0', '8.4'];
 const filesForOlderMysql: readonly string[] = [
   mainJobFile,
+  'test/integration/replay-cascades.test.ts',
+  'test/integration/replay-keyless.test.ts',
   'test/integration/shutdown-delay.test.ts',
   'test/integration/source-replica.test.ts',
 ];

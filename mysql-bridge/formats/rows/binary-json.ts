@@ -6,7 +6,7 @@ import { writeFraction, writePackedDay, writePackedTime } from './times.ts';
 
 // Prints MySQL's binary JSON as the server does. The format is described in its `json_binary.h`.
 
-const Kind = {
+export const Kind = {
   smallObject: 0,
   largeObject: 1,
   smallArray: 2,
@@ -64,33 +64,48 @@ function valueText(bytes: Buffer, kind: number, at: number): string {
   }
 }
 
-/** A count, a size, an entry for each key, and an entry for each value. Offsets count from `at`. */
 function containerText(bytes: Buffer, kind: number, at: number): string {
+  const items = itemsOf(bytes, kind, at).map((item) => {
+    const value = valueText(bytes, item.kind, item.at);
+    return item.key === null ? value : `${JSON.stringify(item.key.toString())}: ${value}`;
+  });
+  return kind <= Kind.largeObject ? `{${items.join(', ')}}` : `[${items.join(', ')}]`;
+}
+
+/** Where a member of an object is, or an element of an array, which has no key. */
+export interface JsonItem {
+  readonly key: Buffer | null;
+  readonly kind: number;
+  readonly at: number;
+}
+
+/** A count, a size, an entry for each key, and an entry for each value. Offsets count from `at`. */
+export function itemsOf(bytes: Buffer, kind: number, at: number): readonly JsonItem[] {
   const isObject = kind === Kind.smallObject || kind === Kind.largeObject;
   const width = kind === Kind.smallObject || kind === Kind.smallArray ? 2 : 4;
   const lastInline = width === 2 ? Kind.uint16 : Kind.uint32;
   const count = bytes.readUIntLE(at, width);
   const keysAt = at + 2 * width;
   const valuesAt = keysAt + (isObject ? count * (width + 2) : 0);
-  const items: string[] = [];
+  const items: JsonItem[] = [];
   for (let index = 0; index < count; index += 1) {
     const entryAt = valuesAt + index * (width + 1);
     const itemKind = bytes.readUInt8(entryAt);
     const isInline = itemKind >= Kind.literal && itemKind <= lastInline;
     const itemAt = isInline ? entryAt + 1 : at + bytes.readUIntLE(entryAt + 1, width);
-    const value = valueText(bytes, itemKind, itemAt);
+    let key: Buffer | null = null;
     if (isObject) {
       const keyEntryAt = keysAt + index * (width + 2);
       const keyAt = at + bytes.readUIntLE(keyEntryAt, width);
-      const key = bytes.toString('utf8', keyAt, keyAt + bytes.readUInt16LE(keyEntryAt + width));
-      items.push(`${JSON.stringify(key)}: ${value}`);
-    } else items.push(value);
+      key = bytes.subarray(keyAt, keyAt + bytes.readUInt16LE(keyEntryAt + width));
+    }
+    items.push({ key, kind: itemKind, at: itemAt });
   }
-  return isObject ? `{${items.join(', ')}}` : `[${items.join(', ')}]`;
+  return items;
 }
 
 /** Bytes after a length of seven bits per byte. */
-function counted(bytes: Buffer, start: number): Buffer {
+export function counted(bytes: Buffer, start: number): Buffer {
   let length = 0;
   for (let at = start, unit = 1; ; at += 1, unit *= 128) {
     const byte = bytes.readUInt8(at);

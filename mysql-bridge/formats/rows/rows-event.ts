@@ -1,4 +1,4 @@
-import { ByteReader, BytesError } from '../../../base/bytes.ts';
+import { ByteReader, BytesError, ByteWriter } from '../../../base/bytes.ts';
 import type { MappedColumn } from './column-types.ts';
 
 // Finds the rows in a row event. The layout is that of Rows_event in MySQL's source documentation:
@@ -63,21 +63,35 @@ export class EventRows {
     return this.#body.subarray(this.#starts[from], this.#starts[to]);
   }
 
-  /** One image of each of those rows. */
-  images(first: number, end: number, image: number): Buffer {
-    const joined = Buffer.allocUnsafe(this.bytes(first, end).length);
+  /** One image of a row, as a view. */
+  image(row: number, image: number): Buffer {
+    const at = row * this.imagesPerRow + image;
+    return this.#body.subarray(this.#starts[at], this.#starts[at + 1]);
+  }
+
+  /** One image of each of these rows. */
+  images(rows: readonly number[], image: number): Buffer {
+    const [only] = rows;
+    if (only !== undefined && rows.length === 1) return this.image(only, image);
+    const startOf = (row: number, next = 0): number =>
+      this.#starts[row * this.imagesPerRow + image + next] ?? 0;
+    const size = rows.reduce((sum, row) => sum + startOf(row, 1) - startOf(row), 0);
+    const joined = Buffer.allocUnsafe(size);
     let length = 0;
-    for (let row = first; row < end; row += 1) {
-      const at = row * this.imagesPerRow + image;
-      length += this.#body.copy(joined, length, this.#starts[at], this.#starts[at + 1]);
-    }
-    return joined.subarray(0, length);
+    for (const row of rows)
+      length += this.#body.copy(joined, length, startOf(row), startOf(row, 1));
+    return joined;
   }
 
   values(row: number, image: number): RowValues {
     const values: (Buffer | null)[] = [];
     this.#readImage(this.#starts[row * this.imagesPerRow + image] ?? 0, values);
     return values;
+  }
+
+  hasNull(row: number, image: number, columns: readonly number[]): boolean {
+    const start = this.#starts[row * this.imagesPerRow + image] ?? 0;
+    return columns.some((column) => isBitSet(this.#body, start, column));
   }
 
   /**
@@ -87,7 +101,7 @@ export class EventRows {
   hashOf(row: number, image: number, wanted: readonly number[]): number | null {
     const body = this.#body;
     const start = this.#starts[row * this.imagesPerRow + image] ?? 0;
-    if (wanted.some((column) => isBitSet(body, start, column))) return null;
+    if (this.hasNull(row, image, wanted)) return null;
     let [low, high, index] = [1, 1, 0];
     let at = start + ((this.columns.length + 7) >> 3);
     for (const column of this.columns) {
@@ -153,25 +167,48 @@ export function valuesText(values: RowValues): string {
 
 /** The inverse of `EventRows.values`. */
 export function encodeImage(columns: readonly MappedColumn[], values: RowValues): Buffer {
-  const nulls = Buffer.alloc((columns.length + 7) >> 3);
-  const parts: Buffer[] = [nulls];
-  for (const [index, { lengthBytes }] of columns.entries()) {
-    const value = values[index] ?? null;
-    if (value === null) nulls[index >> 3] = (nulls[index >> 3] ?? 0) | (1 << (index & 7));
-    else {
-      const length = Buffer.alloc(lengthBytes);
-      if (lengthBytes > 0) length.writeUIntLE(value.length, 0, lengthBytes);
-      parts.push(length, value);
-    }
+  return Buffer.concat(imageParts(columns, values, [...columns.keys()]));
+}
+
+/** An image that has only the columns at the `present` positions. The values are not copied. */
+export function imageParts(
+  columns: readonly MappedColumn[],
+  values: RowValues,
+  present: readonly number[],
+): readonly Buffer[] {
+  const stored = [...columns.entries()].filter(([at]) => present.includes(at));
+  const parts = [bitmapOf(stored.map(([at]) => (values[at] ?? null) === null))];
+  for (const [at, { lengthBytes }] of stored) {
+    const value = values[at] ?? null;
+    if (value === null) continue;
+    const length = Buffer.alloc(lengthBytes);
+    if (lengthBytes > 0) length.writeUIntLE(value.length, 0, lengthBytes);
+    parts.push(length, value);
   }
-  return Buffer.concat(parts);
+  return parts;
 }
 
 /**
- * Turns the head of an update into that of an insert or a delete. The second bitmap of columns
- * goes, and so does the extra data, which names two partitions in an update.
+ * The bytes before the rows of an event that has the table and flags of `like`. `images` has the
+ * positions of the columns in each image of a row. There is no extra data, which names partitions.
  */
-export function oneImageHead(head: Buffer, columnCount: number): Buffer {
-  const columns = head.subarray(8 + head.readUInt16LE(8), -((columnCount + 7) >> 3));
-  return Buffer.concat([head.subarray(0, 8), Buffer.of(2, 0), columns]);
+export function rowsHeadOf(
+  like: Buffer,
+  columnCount: number,
+  images: readonly (readonly number[])[],
+): Buffer {
+  return Buffer.concat([
+    like.subarray(0, 8),
+    new ByteWriter().u16(2).lengthEncodedInteger(BigInt(columnCount)).finish(),
+    ...images.map((present) =>
+      bitmapOf(Array.from({ length: columnCount }, (_, at) => present.includes(at))),
+    ),
+  ]);
+}
+
+function bitmapOf(bits: readonly boolean[]): Buffer {
+  const bitmap = Buffer.alloc((bits.length + 7) >> 3);
+  for (const [at, isSet] of bits.entries())
+    if (isSet) bitmap[at >> 3] = (bitmap[at >> 3] ?? 0) | (1 << (at & 7));
+  return bitmap;
 }

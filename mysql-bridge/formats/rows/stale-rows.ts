@@ -30,7 +30,16 @@ const valueOverheadBytes = 64;
 export class StaleRows {
   /** By table id, and then by a row's key. A keyless row goes by all values that it had. */
   readonly #known = new Map<number, Map<string, RowFate>>();
+  readonly #assumesCascades: boolean;
   #bytes = 0;
+
+  /**
+   * A cascade's rows join the event of a row that the statement itself has just changed, and get
+   * its flags. With `assumesCascades`, all rows but the first of an event count as such rows.
+   */
+  constructor(assumesCascades = false) {
+    this.#assumesCascades = assumesCascades;
+  }
 
   /** Whether `take` has to see such an event. */
   needs({ type, flags, tableId }: Pick<KeyedRows, 'flags' | 'tableId' | 'type'>): boolean {
@@ -48,7 +57,9 @@ export class StaleRows {
   }
 
   /** Takes each row of the events that it needs, in order. */
-  take(event: KeyedRows, row: number): RowFate {
+  take(read: KeyedRows, row: number): RowFate {
+    const isAssumed = this.#assumesCascades && row > 0;
+    const event = isAssumed ? { ...read, flags: read.flags | cascadeFlags } : read;
     const { type, flags, tableId, key, rows } = event;
     const known = this.#known.getOrInsertComputed(tableId, () => new Map<string, RowFate>());
     const logged = rows.values(row, 0);
@@ -57,7 +68,8 @@ export class StaleRows {
       known.delete(identity);
       return 'as-logged';
     }
-    const fate = isAnotherRow(event, logged) ? 'as-logged' : fateOf(logged, known.get(identity));
+    const now = key.length > 0 ? known.get(identity) : lastValues(known, identity);
+    const fate = isAnotherRow(event, logged) ? 'as-logged' : fateOf(logged, now);
     const [, after] = imagesOf(rows, row, fate);
     if (key.length > 0) this.#remember(known, identity, undefined);
     else if (isCascade(flags) || !mayRepeat(event, logged)) this.#remember(known, identity, after);
@@ -110,6 +122,13 @@ function mayRepeat({ key, uniqueKeys = [] }: KeyedRows, values: RowValues): bool
   const hasNull = (columns: readonly number[]): boolean =>
     columns.some((at) => values[at] === null);
   return key.length === 0 && uniqueKeys.every(hasNull);
+}
+
+/** Follows a keyless row through several cascades. Values that a row has again end the chain. */
+function lastValues(known: ReadonlyMap<string, RowFate>, identity: string): RowFate | undefined {
+  let now = known.get(identity);
+  while (typeof now === 'object' && known.has(valuesText(now))) now = known.get(valuesText(now));
+  return now;
 }
 
 function fateOf(logged: RowValues, known: RowFate = 'as-logged'): RowFate {

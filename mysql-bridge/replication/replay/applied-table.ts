@@ -93,6 +93,13 @@ export function isUnique({ kind }: AppliedIndex): boolean {
   return kind === 'PRIMARY' || kind === 'UNIQUE';
 }
 
+/** The indexes by which an applier can search for a row. It takes the first that fits the event. */
+export function searchIndexes({ indexes }: AppliedTable): readonly AppliedIndex[] {
+  return indexes.filter(
+    ({ kind, isVisible, expression }) => isVisible && kind !== 'FULLTEXT' && expression === null,
+  );
+}
+
 /** The positions of the columns that this SQL names, in its order. */
 export function columnsIn(sql: string, columns: readonly AppliedColumn[]): readonly number[] {
   return namesIn(sql)

@@ -4,17 +4,21 @@ import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { tableIdOf } from '../../formats/rows/rows-event.ts';
 import { parseTableMap, type TableMap } from '../../formats/rows/table-map.ts';
 import type { TableName } from '../../formats/sql/table-sql.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
-import { type AppliedTable, parseAppliedTable } from './applied-table.ts';
+import { versionNumber } from '../../server/mysql-version.ts';
+import { type AppliedTable, changesRows, columnsIn, parseAppliedTable } from './applied-table.ts';
 import { type ApplierSql, isRefusal } from './applier-sql.ts';
 import { bodyOf } from './built-events.ts';
 import { isSearchedBySpatialIndex } from './delete-by-sql.ts';
 import type { FedTable } from './fed-table.ts';
+import { collisionsFixedIn } from './hash-collisions.ts';
 import { computedValuesOf } from './settings/computed-values.ts';
 
 const cachedTablesMax = 4096;
 const spatialNamesMax = 64;
 const waitSeconds = 1;
+const incompleteRowsFixedIn = 80400;
 
 /**
  * The definitions of tables at the point of the log that a feed has reached. They come from the
@@ -80,6 +84,10 @@ export class ApplierCatalog {
     const isKeyless = definition?.key.length === 0;
     const computed = definition && computedValuesOf(definition);
     const mayBeRewritten = isKeyless || computed !== null;
+    const children = mayBeRewritten ? await this.#ask(childrenSql, [schema, name]) : [];
+    const maySeeSql = isKeyless || definition?.foreignKeys.some(changesRows);
+    const triggers = maySeeSql ? await this.#ask(triggersSql, [schema, name]) : [];
+    const version = isKeyless ? await this.#version() : Number.POSITIVE_INFINITY;
     const table = {
       id: tableIdOf(bodyOf(map)),
       map,
@@ -88,13 +96,39 @@ export class ApplierCatalog {
       columns,
       definition,
       computed,
-      isParent: mayBeRewritten && (await this.#ask(childrenSql, [schema, name])).length > 0,
-      hasDeleteTrigger: isKeyless && (await this.#ask(triggersSql, [schema, name])).length > 0,
+      isParent: children.length > 0,
+      cascadingKeys: await this.#cascadingKeys(definition, children),
+      triggerEvents: triggers.map((row) => textOf(row, 'event')),
+      risksCollisions: version < collisionsFixedIn,
+      needsWholeRows: version < incompleteRowsFixedIn && hasExpressions(definition),
     };
     if (this.#tables.size >= cachedTablesMax) this.#tables.clear();
     this.#tables.set(table.id, table);
     this.#recordSpatial(table);
     return table;
+  }
+
+  async #version(): Promise<number> {
+    return versionNumber(textOf((await this.#ask('SELECT @@version AS version'))[0], 'version'));
+  }
+
+  async #cascadingKeys(
+    parent: AppliedTable | null,
+    children: readonly SqlRow[],
+  ): Promise<readonly (readonly number[])[]> {
+    const keys: (readonly number[])[] = [];
+    for (const row of children) {
+      if (parent === null || !/CASCADE|SET NULL/.test(textOf(row, 'rule'))) continue;
+      const name = { schema: textOf(row, 'childSchema'), name: textOf(row, 'childName') };
+      const child = await this.#definitionOf(name);
+      // A foreign key refers to indexed columns.
+      if (child === null)
+        keys.push(...parent.indexes.flatMap(({ columns }) => columns).map((at) => [at]));
+      for (const { onUpdate, parent: named, parentColumns } of child?.foreignKeys ?? [])
+        if (onUpdate !== null && named.toLowerCase() === parent.name.toLowerCase())
+          keys.push(columnsIn(parentColumns.join(), parent.columns));
+    }
+    return keys;
   }
 
   #recordSpatial(table: FedTable): void {
@@ -124,10 +158,16 @@ export class ApplierCatalog {
 
 const showExactlySql =
   'SET character_set_results = binary /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
-const childrenSql = `SELECT 1 FROM information_schema.REFERENTIAL_CONSTRAINTS
-  WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ? LIMIT 1`;
-const triggersSql = `SELECT 1 FROM information_schema.TRIGGERS
-  WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? AND EVENT_MANIPULATION = 'DELETE' LIMIT 1`;
+const childrenSql = `SELECT CONSTRAINT_SCHEMA AS childSchema, TABLE_NAME AS childName, UPDATE_RULE AS rule
+  FROM information_schema.REFERENTIAL_CONSTRAINTS
+  WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?`;
+const triggersSql = `SELECT EVENT_MANIPULATION AS event FROM information_schema.TRIGGERS
+  WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?`;
+
+function hasExpressions(definition: AppliedTable | null): boolean {
+  const { columns = [], indexes = [] } = definition ?? {};
+  return columns.some(({ generated }) => generated) || indexes.some(({ expression }) => expression);
+}
 
 /** A column type of a later MySQL must not stop replication: the rows then pass unread. */
 function readMap(map: Buffer): TableMap {

@@ -35,8 +35,9 @@ export class ApplierFeed implements EventFeed {
   readonly #window = new RelayWindow();
   #transaction: FedTransaction | 'sent' | null = null;
   /** What happens to the current event; null until enough of it has arrived. */
-  #event: PassingEvent | 'held' | null = null;
-  #held: Uint8Array[] = [];
+  #event: PassingEvent | HeldEvent | null = null;
+  /** What has arrived of it until then. */
+  #start: Uint8Array[] = [];
   /** The sequence number of the last transaction that all later ones wait for; 0 for none. */
   #barrier = 0;
   #lastSent: Gtid | null = null;
@@ -134,19 +135,36 @@ export class ApplierFeed implements EventFeed {
   }
 
   async #take({ header, bytes, isLast }: EventSlice, transaction: FedTransaction): Promise<void> {
-    if (this.#event === null || this.#event === 'held') this.#held.push(bytes);
-    else this.#event.write(bytes);
-    if (this.#event === null) {
-      const start = joined(this.#held);
+    if (this.#event !== null) this.#event.write(bytes);
+    else {
+      this.#start.push(bytes);
+      const start = joined(this.#start);
       if (start.length < rowsHeadBytes && !isLast) return;
-      const isNeeded = transaction.needsWhole(header, start);
-      this.#event = isNeeded ? 'held' : await transaction.pass(header, start);
+      this.#start = [];
+      this.#event = transaction.needsWhole(header, start)
+        ? new HeldEvent(start, header.eventSize)
+        : await transaction.pass(header, start);
     }
     if (!isLast) return;
-    const whole = this.#event === 'held' ? joined(this.#held) : null;
+    const event = this.#event;
     this.#event = null;
-    this.#held = [];
-    if (whole !== null) await transaction.take(header, whole);
+    if (event instanceof HeldEvent) await transaction.take(header, event.bytes);
+  }
+}
+
+/** Collects an event that must be read. It is copied as it arrives, and so is held only once. */
+class HeldEvent {
+  readonly bytes: Buffer;
+  #length: number;
+
+  constructor(start: Buffer, size: number) {
+    this.bytes = start.length === size ? start : Buffer.allocUnsafe(size);
+    this.#length = start.length === size ? size : start.copy(this.bytes);
+  }
+
+  write(bytes: Uint8Array): void {
+    this.bytes.set(bytes, this.#length);
+    this.#length += bytes.length;
   }
 }
 

@@ -22,6 +22,7 @@ export const rowsHeadBytes: number = at.rowsFlags + 2;
 /** A flag of a GTID event. */
 export const mayHaveStatements = 1;
 
+const copiedBytesMax = 1024 * 1024;
 const noChecksum = Buffer.alloc(eventChecksumBytes);
 /** OPTION_NO_FOREIGN_KEY_CHECKS. */
 const noForeignKeyChecks = 1 << 26;
@@ -62,19 +63,46 @@ export function headWithFlags(event: Buffer, flags: number): Buffer {
   return head;
 }
 
-/** A row event with the header of `like`. An applier's error names `position` as `end_log_pos`. */
-export function rowsEvent(
-  like: Buffer,
-  body: readonly Buffer[],
-  changes: { readonly flags: number; readonly type?: number; readonly position?: number },
-): Buffer {
+export interface RowsChanges {
+  readonly flags: number;
+  readonly type?: number;
+  /** An applier's error names it as `end_log_pos`. */
+  readonly position?: number;
+}
+
+/** A row event with the header of `like`. */
+export function rowsEvent(like: Buffer, body: readonly Buffer[], changes: RowsChanges): Buffer {
   const event = Buffer.concat([like.subarray(0, eventHeaderBytes), ...body, noChecksum]);
-  event.writeUInt32LE(event.length, at.size);
-  event.writeUInt16LE(changes.flags, at.rowsFlags);
-  if (changes.type !== undefined) event.writeUInt8(changes.type, at.type);
-  if (changes.position !== undefined) event.writeUInt32LE(changes.position, at.position);
+  writeHead(event, event.length, changes);
   event.writeUInt32LE(eventChecksum(event), event.length - eventChecksumBytes);
   return event;
+}
+
+/** An event that is too large to be copied. Its sender adds the checksum, which `size` includes. */
+export interface LargeEvent {
+  readonly size: number;
+  readonly parts: readonly Buffer[];
+}
+
+/** As `rowsEvent`, for rows of any size. */
+export function anyRowsEvent(
+  like: Buffer,
+  [head, ...rows]: readonly [Buffer, ...Buffer[]],
+  changes: RowsChanges,
+): Buffer | LargeEvent {
+  const rowBytes = rows.reduce((sum, part) => sum + part.length, 0);
+  if (rowBytes <= copiedBytesMax) return rowsEvent(like, [head, ...rows], changes);
+  const start = Buffer.concat([like.subarray(0, eventHeaderBytes), head]);
+  const size = start.length + rowBytes + eventChecksumBytes;
+  writeHead(start, size, changes);
+  return { size, parts: [start, ...rows] };
+}
+
+function writeHead(event: Buffer, size: number, { flags, type, position }: RowsChanges): void {
+  event.writeUInt32LE(size, at.size);
+  event.writeUInt16LE(flags, at.rowsFlags);
+  if (type !== undefined) event.writeUInt8(type, at.type);
+  if (position !== undefined) event.writeUInt32LE(position, at.position);
 }
 
 /**

@@ -14,8 +14,14 @@ export interface FedTable extends TableName {
   readonly computed: ComputedValues | null;
   /** Whether a foreign key refers to it. Known only if it is keyless, or `computed` is set. */
   readonly isParent: boolean;
-  /** Known only for a keyless table. */
-  readonly hasDeleteTrigger: boolean;
+  /** The columns whose change a foreign key passes on to children. Known where `isParent` is. */
+  readonly cascadingKeys: readonly (readonly number[])[];
+  /** Such as `DELETE`. Known only if it is keyless, or a cascade can change it. */
+  readonly triggerEvents: readonly string[];
+  /** It is keyless, and the server has the fault that `hash-collisions.ts` describes. */
+  readonly risksCollisions: boolean;
+  /** It is keyless, and the server computes its generated columns even from an incomplete row. */
+  readonly needsWholeRows: boolean;
 }
 
 /** What the first bytes of a row event say. */

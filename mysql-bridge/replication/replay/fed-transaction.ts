@@ -4,14 +4,25 @@ import { decodeEvent } from '../../formats/binlog/event-codec.ts';
 import { type EventHeader, eventHeaderBytes } from '../../formats/binlog/event-header.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
 import { EventRows, tableIdOf } from '../../formats/rows/rows-event.ts';
+import { wholeUpdate } from '../../formats/rows/whole-update.ts';
 import type { FeedOutput } from '../source/event-feed.ts';
 import type { ApplierCatalog } from './applier-catalog.ts';
-import { bodyOf, gtidEventForSql, headWithFlags, queryOf, rowsFlagsOf } from './built-events.ts';
+import {
+  bodyOf,
+  gtidEventForSql,
+  headWithFlags,
+  type LargeEvent,
+  queryOf,
+  rowsFlagsOf,
+  typeOf,
+} from './built-events.ts';
 import type { RowsHead } from './fed-table.ts';
 import { HeldStatement } from './held-statement.ts';
 import { PassingEvent } from './passing-event.ts';
+import type { RowEvents } from './row-events.ts';
 import { GuessedRows, type RowGuess } from './row-guess.ts';
 import { type RewriteForm, RowRewriter } from './row-rewriter.ts';
+import { hasUncertainNames, isStorable } from './settings/computed-values.ts';
 import type { IndexZones } from './settings/index-zones.ts';
 import {
   isPlainZone,
@@ -36,14 +47,15 @@ export interface FeedParts {
   readonly compare: (index: number, guess: RowGuess) => Promise<void>;
 }
 
-/** Above `binlog_row_event_max_size`, an event has only one row, and is passed on unread. */
-const readBytesMax = 17 * 1024 * 1024;
-const readableRows: readonly number[] = [
+/** A longer statement is passed on unread. */
+const statementBytesMax = 17 * 1024 * 1024;
+const pieceBytes = 4 * 1024 * 1024;
+export const rowTypes: readonly number[] = [
   EventType.writeRows,
   EventType.updateRows,
   EventType.deleteRows,
+  EventType.partialUpdateRows,
 ];
-export const rowTypes: readonly number[] = [...readableRows, EventType.partialUpdateRows];
 const gtidTypes: readonly number[] = [EventType.gtid, EventType.gtidTagged];
 const noEvent = Buffer.alloc(0);
 
@@ -88,9 +100,8 @@ export class FedTransaction {
   /** Whether an event must be given to `take` as a whole. `start` has its first bytes. */
   needsWhole({ type, eventSize }: EventHeader, start: Buffer): boolean {
     if (type === EventType.tableMap || gtidTypes.includes(type)) return true;
-    if (eventSize > readBytesMax) return false;
-    const head = readableRows.includes(type) ? this.#headOf(type, start) : null;
-    if (head === null) return type === EventType.query;
+    const head = rowTypes.includes(type) ? this.#headOf(type, start) : null;
+    if (head === null) return type === EventType.query && eventSize <= statementBytesMax;
     if (this.#form.isUnread) return false;
     return Boolean(this.#statement?.createdWithoutZone) || this.#rewriter?.needsRows(head) === true;
   }
@@ -99,7 +110,7 @@ export class FedTransaction {
     const { type } = header;
     const { catalog } = this.#parts;
     if (type === EventType.query) this.#takeQuery(event);
-    else if (readableRows.includes(type)) await this.#takeRows(header, event);
+    else if (rowTypes.includes(type)) await this.#takeRows(header, event);
     else if (type === EventType.tableMap && this.#rewriter !== null) {
       const table = catalog.cached(event) ?? (await catalog.load(event));
       this.#hasKeylessParent ||= table.isParent && table.definition?.key.length === 0;
@@ -157,7 +168,7 @@ export class FedTransaction {
       this.#status = statusVariables;
       this.#zone = zone !== null && isPlainZone(zone) ? zone : null;
       this.#areSettingsLogged = this.#zone !== null;
-      this.#rewriter = new RowRewriter(event, this.#form, this.#parts.applierVersion);
+      this.#rewriter = new RowRewriter(event, this.#form);
     }
     this.#send(event);
   }
@@ -174,21 +185,41 @@ export class FedTransaction {
     const isCareful = this.#form.careful !== null;
     if (isCareful) guessed.addRows(rows, 0, rows.count);
     const answer = await this.#settingsOf(head, rows);
-    for (const row of answer?.unverified ?? []) guessed.addRows(rows, row, row + 1);
+    const { definition, computed } = head.table;
+    const unverified = computed && !isStorable(computed) ? (answer?.unverified ?? []) : [];
+    for (const row of unverified) guessed.addRows(rows, row, row + 1);
+    if (definition && computed && hasUncertainNames(definition, computed))
+      guessed.addRows(rows, 0, rows.count);
     this.#areSettingsLogged = false;
     const settings = answer?.settings ?? null;
-    await this.#sendAll(this.#rewriter.rewrite({ ...head, event, rows, settings, guessed }));
-    const cause = isCareful || answer?.hasMisfit ? 'trouble' : 'inference';
+    const mayMiscompute = computed?.bindsLocale === true || Boolean(answer?.unverified.length);
+    const read = { ...head, event, rows, settings, mayMiscompute, guessed };
+    await this.#sendAll(this.#rewriter.rewrite(read));
+    const isMisfit = unverified.length > 0 && answer?.hasMisfit;
+    const cause = isCareful || isMisfit ? 'trouble' : 'inference';
     await this.#compare(head, { cause, conditions: guessed.conditions });
   }
 
-  async #sendAll(events: Iterable<Uint8Array | 'pause'>): Promise<void> {
+  async #sendAll(events: RowEvents): Promise<void> {
     const { output } = this.#parts;
     for (const event of events) {
       if (event === 'pause') await this.#pause();
-      else this.#send(event);
+      else if (event instanceof Uint8Array) this.#send(event);
+      else await this.#sendLarge(event);
       if (output.isFull()) await output.flush();
     }
+  }
+
+  /** Sends it piece by piece, so that a row of a gigabyte does not hold up the node. */
+  async #sendLarge({ size, parts }: LargeEvent): Promise<void> {
+    const { output, clock } = this.#parts;
+    const passing = new PassingEvent(output, size, true);
+    for (const part of parts)
+      for (let at = 0; at < part.length; at += pieceBytes) {
+        if (at > 0) await clock.delay(0);
+        passing.write(part.subarray(at, at + pieceBytes));
+        if (output.isFull()) await output.flush();
+      }
   }
 
   /** Sends the `CREATE TABLE … SELECT` that these rows belong to, if it is still held. */
@@ -232,9 +263,10 @@ export class FedTransaction {
   async #unreadSettings(head: RowsHead): Promise<RowSettings | null> {
     const { computed } = head.table;
     const usesZone = computed !== null && (computed.usesZone || computed.hiddenIndexes.length > 0);
+    const mayCollide = head.table.risksCollisions && head.type === EventType.updateRows;
     if (this.#form.isUnread || this.#form.careful !== null)
       await this.#compare(head, { cause: 'trouble', conditions: null });
-    else if (usesZone && !this.#areSettingsLogged)
+    else if (mayCollide || (usesZone && !this.#areSettingsLogged))
       await this.#compare(head, { cause: 'inference', conditions: null });
     return computed && (await this.#likelySettings());
   }
@@ -258,7 +290,8 @@ export class FedTransaction {
 
   #headOf(type: number, start: Buffer): RowsHead | null {
     const table = this.#rewriter?.tableOf(tableIdOf(start.subarray(eventHeaderBytes))) ?? null;
-    return table && { type, flags: rowsFlagsOf(start), table };
+    const change = type === EventType.partialUpdateRows ? EventType.updateRows : type;
+    return table && { type: change, flags: rowsFlagsOf(start), table };
   }
 
   #send(event: Uint8Array): void {
@@ -268,9 +301,19 @@ export class FedTransaction {
 }
 
 /** Null if the rows cannot be read. The applier then gets them as they are. */
-function rowsOf({ type, table }: RowsHead, event: Buffer): EventRows | null {
+function rowsOf({ type, table: { columns } }: RowsHead, event: Buffer): EventRows | null {
+  const body = bodyOf(event);
+  if (type !== EventType.updateRows) return unlessMisfit(() => new EventRows(body, columns, 1));
+  const isPartial = typeOf(event) === EventType.partialUpdateRows;
+  return (
+    (isPartial ? null : unlessMisfit(() => new EventRows(body, columns, 2))) ??
+    unlessMisfit(() => new EventRows(wholeUpdate(body, columns, isPartial), columns, 2))
+  );
+}
+
+function unlessMisfit(read: () => EventRows): EventRows | null {
   try {
-    return new EventRows(bodyOf(event), table.columns, type === EventType.updateRows ? 2 : 1);
+    return read();
   } catch (thrown) {
     if (thrown instanceof BytesError || thrown instanceof RangeError) return null;
     throw thrown;

@@ -90,6 +90,18 @@ export function cascadesInItself({ definition }: FedTable): boolean {
   return foreignKeys.some((one) => one.parent === definition?.name && changesRows(one));
 }
 
+/** Whether this update of a parent changes children, and the applier has to do that. */
+export function runsCascade(
+  { flags, table }: RowsHead,
+  before: RowValues,
+  after: RowValues,
+): boolean {
+  if ((flags & RowsFlag.noForeignKeyChecks) !== 0) return false;
+  return table.cascadingKeys.some(
+    (key) => !valuesAt(before, key).includes(null) && textAt(before, key) !== textAt(after, key),
+  );
+}
+
 export function valuesAt(values: RowValues, columns: readonly number[]): RowValues {
   return columns.map((column) => values[column] ?? null);
 }

@@ -7,6 +7,7 @@ import {
 } from '../../formats/rows/rows-event.ts';
 import { type AppliedIndex, isUnique } from './applied-table.ts';
 import type { RowsHead } from './fed-table.ts';
+import { mayInsertAgain, searchedKeyOf } from './hash-collisions.ts';
 
 // In a keyless table, an applier scans once for each event, and changes rows as it meets them. The
 // source's order is kept only between events. Each further event may cost a scan of the table, so
@@ -28,6 +29,10 @@ export type StartsEvent = (row: number) => boolean;
 export function orderOf(head: RowsHead, rows: EventRows, isCareful: boolean): StartsEvent {
   if (!isUnordered(head) || rows.count === 1) return () => false;
   const { type, flags, table } = head;
+  const mayCollide = type === EventType.updateRows && table.risksCollisions;
+  // Inserts and deletes take the place of such updates, and their order does not matter.
+  const isReplaced = mayCollide && searchedKeyOf(table) === null && mayInsertAgain(table);
+  if (isReplaced || (mayCollide && isCareful)) return () => isCareful;
   const unique = table.definition?.indexes.filter(isUnique) ?? [];
   const isThorough = isCareful || rows.count <= smallRowsMax;
   const runsForeignKeys = table.isParent && (flags & RowsFlag.noForeignKeyChecks) === 0;

@@ -1,56 +1,28 @@
 import { EventType } from '../../formats/binlog/event-types.ts';
-import {
-  type EventRows,
-  encodeImage,
-  oneImageHead,
-  RowsFlag,
-  type RowValues,
-} from '../../formats/rows/rows-event.ts';
+import { RowsFlag, type RowValues } from '../../formats/rows/rows-event.ts';
 import {
   imagesOf,
   type KeyedRows,
   type RowFate,
   StaleRows,
 } from '../../formats/rows/stale-rows.ts';
-import { isUnique } from './applied-table.ts';
-import {
-  endOfStatement,
-  literalFlags,
-  queryOf,
-  rowsEvent,
-  settingsEvent,
-  sqlEvent,
-} from './built-events.ts';
+import { changesRows, isUnique } from './applied-table.ts';
+import { ApplierStatement } from './applier-statement.ts';
+import { literalFlags } from './built-events.ts';
 import { type CarefulChoices, type CarefulForm, ordinaryPosition } from './careful-form.ts';
-import {
-  deleteSql,
-  isSearchedBySpatialIndex,
-  mayDeleteBySql,
-  maySplitUpdate,
-  oneRowDeletedSql,
-} from './delete-by-sql.ts';
+import { mayDeleteBySql } from './delete-by-sql.ts';
 import type { FedTable, RowsHead } from './fed-table.ts';
-import { risksCollision } from './hash-collisions.ts';
 import { cascadesInItself, isChild, LostKeys, linksOf, textAt } from './lost-keys.ts';
-import type { GuessedRows } from './row-guess.ts';
+import { type ReadRows, type RowEvents, rowsBetweenPauses } from './row-events.ts';
 import { isUnordered, orderOf } from './row-order.ts';
+import { RowWriter, settingsOf } from './row-writer.ts';
+import { isSameSettings, type RowSettings } from './settings/row-settings.ts';
 import {
-  type ImageSettings,
-  isSameSettings,
-  loggedSettingsOf,
-  type RowSettings,
-} from './settings/row-settings.ts';
-import { type PossibleCascade, possibleCascade, UnloggedCascades } from './unlogged-cascades.ts';
-
-/** A row event of the log, with its rows. */
-export interface ReadRows extends RowsHead {
-  readonly event: Buffer;
-  readonly rows: EventRows;
-  /** What each row needs; null if any settings will do. */
-  readonly settings: readonly ImageSettings[] | null;
-  /** Gets the rows whose result has to be compared with the source's. */
-  readonly guessed: GuessedRows;
-}
+  fatesAfter,
+  type PossibleCascade,
+  possibleCascade,
+  UnloggedCascades,
+} from './unlogged-cascades.ts';
 
 /** A careful form, and where the rewriter records which further forms could help. */
 export interface CarefulTry {
@@ -67,57 +39,45 @@ export interface RewriteForm {
   readonly isUnread: boolean;
 }
 
-/** What is known about the statement whose events are passing. */
-interface Statement {
-  readonly tables: FedTable[];
+/** What is known about the cascades of the statement whose events are passing. */
+interface Cascades {
   logged: StaleRows | null;
   unlogged: UnloggedCascades | null;
   lost: LostKeys | null;
-  /** The tables from which it has deleted. Kept only in a careful form. */
-  readonly deletedFrom: string[];
+  /** The names of the tables from which it has deleted, and of those that it has updated. */
+  readonly deletedFrom: Set<string>;
+  readonly updated: Set<string>;
 }
-
-/** At a pause, the caller lets other work run: one event may have a million rows. */
-type Events = Generator<Uint8Array | 'pause', void, void>;
-
-const rowsBetweenPauses = 4096;
 
 /**
  * Turns the table maps and row events of one transaction into events from which an applier stores
- * what the source stored. Pure.
+ * what the source stored. It finds out what really happened to each row, and where an event must be
+ * split. Pure.
  */
 export class RowRewriter {
-  readonly #begin: Buffer;
   readonly #careful: CarefulTry | null;
-  readonly #mayUseSql: boolean;
-  readonly #applierVersion: number;
-  #statement: Statement = newStatement();
-  /** Whether the applier has the table maps of the statement. */
-  #isMapped = false;
-  /** The flags with which the applier began the statement. */
-  #checks = 0;
-  /** The settings last sent to the applier. Before that, it may have any earlier time zone. */
-  #settings: RowSettings | null = null;
+  readonly #statement: ApplierStatement;
+  readonly #writer: RowWriter;
+  #cascades: Cascades = noCascades();
   #position = ordinaryPosition;
 
-  constructor(begin: Buffer, { careful, mayUseSql }: RewriteForm, applierVersion: number) {
-    this.#applierVersion = applierVersion;
-    this.#begin = begin;
+  constructor(begin: Buffer, { careful, mayUseSql }: RewriteForm) {
     this.#careful = careful;
-    this.#mayUseSql = mayUseSql;
+    this.#statement = new ApplierStatement(begin);
+    const sql = mayUseSql ? (careful?.form.sql ?? 'where-needed') : 'never';
+    this.#writer = new RowWriter(this.#statement, sql);
   }
 
   /** Takes a table map, which is sent with the first rows. Returns what must be sent now. */
   map(table: FedTable): readonly Uint8Array[] {
-    this.#statement.tables.push(table);
-    this.#statement.unlogged = null;
-    this.#statement.lost = null;
-    return this.#isMapped ? [table.map] : [];
+    this.#cascades.unlogged = null;
+    this.#cascades.lost = null;
+    return this.#statement.map(table);
   }
 
   /** A statement has been sent, which brings settings of its own. */
   forgetSettings(): void {
-    this.#settings = null;
+    this.#statement.forgetSettings();
   }
 
   tableOf(id: number): FedTable | null {
@@ -135,55 +95,54 @@ export class RowRewriter {
     const { table } = head;
     if (table.definition === null) return false;
     if (this.#careful !== null || table.computed !== null) return true;
-    if (isUnordered(head) || this.#isBySql(head) || this.#lost(head).needs(head)) return true;
+    if (isUnordered(head) || this.#writer.searchesBySql(head)) return true;
+    if (this.#mayBeginStale(head) || this.#lost(head).needs(head)) return true;
     return this.#logged(head)?.needs(keyed(head)) ?? this.#unlogged(head)?.needs(head) ?? false;
   }
 
   /** Returns what must precede an event that is sent unread, with the flags of `flagsFor`. */
   pass(head: RowsHead, settings: RowSettings | null): readonly Uint8Array[] {
-    this.#statement.logged?.forget(head.table.id);
-    this.#statement.unlogged?.record(head, false);
+    this.#cascades.logged?.forget(head.table.id);
+    this.#unlogged(head)?.record(head, false);
     this.#lost(head).takeUnread(head);
-    const events = this.#open(this.flagsFor(head), settings);
-    if (endsStatement(head)) {
-      this.#isMapped = false;
-      this.#statement = newStatement();
-    }
+    this.#recordChange(head);
+    const events = this.#statement.open(this.flagsFor(head), settings);
+    // The event ends the applier's statement by itself.
+    if (endsStatement(head)) this.endStatement();
     return events;
   }
 
   /** Keeps rows together in one event for as long as their order and settings allow it. */
-  *rewrite(read: ReadRows): Events {
+  *rewrite(read: ReadRows): RowEvents {
     const { rows } = read;
     const sent = { ...read, flags: this.flagsFor(read) & ~RowsFlag.endOfStatement };
     const fateOf = this.#fatesOf(read);
     const startsEvent = orderOf(sent, rows, this.#careful !== null);
-    const cascade = this.#recordChoices(sent);
-    const isRowByRow = cascade !== null || this.#isBySql(sent);
+    const alone = this.#aloneOf(sent);
     let first = 0;
     for (let row = 0; row < rows.count; row += 1) {
       if (row % rowsBetweenPauses === rowsBetweenPauses - 1) yield 'pause';
-      const fate = fateOf(row);
-      if (isRowByRow || fate !== 'as-logged' || needsTwoSettings(sent, row)) {
-        yield* this.#together(sent, first, row);
-        yield* this.#alone(sent, row, fate, cascade);
+      const own = alone(row, fateOf(row));
+      if (own !== null) {
+        yield* this.#writer.together(sent, first, row);
+        yield* own;
         first = row + 1;
       } else if (
         startsEvent(row) ||
         !isSameSettings(settingsOf(sent, row), settingsOf(sent, first))
       ) {
-        yield* this.#together(sent, first, row);
+        yield* this.#writer.together(sent, first, row);
         first = row;
       }
     }
-    yield* this.#together(sent, first, rows.count);
+    yield* this.#writer.together(sent, first, rows.count);
     if (endsStatement(read)) yield* this.endStatement();
   }
 
   /** Returns what must be sent after the last rows of a statement. */
   endStatement(): readonly Uint8Array[] {
-    this.#statement = newStatement();
-    return this.#close();
+    this.#cascades = noCascades();
+    return this.#statement.end();
   }
 
   /** Reports each row that it leaves out or changes, and each for which that is in doubt. */
@@ -194,13 +153,15 @@ export class RowRewriter {
     const event = { ...keyed(read), uniqueKeys: uniqueKeysOf(table), rows, mayBeCascaded };
     unlogged?.record(read, unlogged.needs(read));
     const [isLogged, isUnlogged] = [logged?.needs(event), unlogged?.needs(read)];
-    // A key that was lost and is used again leaves open which parent a child has.
-    const mayBeOpen = isUnlogged && type === EventType.updateRows;
+    const isKeyless = event.key.length === 0;
+    // A key that was lost and is used again leaves open which of two such rows is meant.
+    const mayBeOpen = isKeyless && type !== EventType.writeRows && this.#followsUpdate(read);
     return (row) => {
       let fate: RowFate = 'as-logged';
       if (logged && isLogged) fate = logged.take(event, row);
       else if (unlogged && isUnlogged) fate = unlogged.take(table, rows, row);
-      if (fate !== 'as-logged' || (mayBeOpen && mayBeCascaded(rows.values(row, 0)))) {
+      const isInferred = isKeyless ? fate !== 'as-logged' : fate === 'gone';
+      if (isInferred || (mayBeOpen && row === 0 && mayBeCascaded(rows.values(row, 0)))) {
         guessed.addRows(rows, row, row + 1);
         for (const image of imagesOf(rows, row, fate)) guessed.add(image);
       }
@@ -209,191 +170,137 @@ export class RowRewriter {
     };
   }
 
-  *#together(sent: ReadRows, first: number, end: number): Events {
-    if (first === end) return;
-    if (risksCollision(sent, sent.rows.count, this.#applierVersion))
-      return yield* this.#insertThenDelete(sent, first, end);
-    yield* this.#open(sent.flags, settingsOf(sent, first));
-    yield this.#event(sent, sent.rows.bytes(first, end), ordinaryPosition);
+  /** Gives the events for a row that cannot stay with its neighbours; null for any other row. */
+  #aloneOf(sent: ReadRows): (row: number, fate: RowFate) => RowEvents | null {
+    const mayBeginStale = this.#mayBeginStale(sent);
+    this.#recordChange(sent);
+    const cascade = this.#recordChoices(sent);
+    const isRowByRow = this.#writer.searchesBySql(sent);
+    // The row of a parent ends an event, so a cascade without one is needed to reach a later row.
+    const mayMissLaterRows = cascadesInItself(sent.table) || this.#isMappedTwice(sent.table);
+    return (row, fate) => {
+      if (cascade !== null && (row === 0 || mayMissLaterRows))
+        return this.#maybeMissing(sent, row, fate, cascade);
+      const isStale = fate !== 'as-logged' || (row === 0 && mayBeginStale);
+      const isAlone = isStale || isRowByRow || this.#writer.needsOwnEvent(sent, row);
+      return isAlone ? this.#alone(sent, row, fate, ordinaryPosition) : null;
+    };
   }
 
-  /** The inserts come first, because a row may be updated twice. */
-  *#insertThenDelete(sent: ReadRows, first: number, end: number): Events {
-    const half = { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks };
-    const [before, after]: [Buffer[], Buffer[]] = [[], []];
-    for (let from = first; from < end; from += rowsBetweenPauses) {
-      if (from > first) yield 'pause';
-      const to = Math.min(end, from + rowsBetweenPauses);
-      before.push(sent.rows.images(from, to, 0));
-      after.push(sent.rows.images(from, to, 1));
-    }
-    yield* this.#open(half.flags, settingsOf(sent, first));
-    yield halfOfUpdate(half, EventType.writeRows, after);
-    yield halfOfUpdate(half, EventType.deleteRows, before);
+  /** Gives the row a position of its own, so that the applier's error can name it. */
+  *#maybeMissing(sent: ReadRows, row: number, known: RowFate, cascade: PossibleCascade): RowEvents {
+    const { missed = [] } = this.#careful?.form ?? {};
+    this.#position += 1;
+    if (missed.length > 0 && known !== 'gone' && this.#writer.mayDeleteIfPresent(sent))
+      return yield* this.#writer.deleteIfPresent(
+        sent,
+        imagesOf(sent.rows, row, known)[0],
+        cascade.nulled.flat(),
+      );
+    const misses = missed.filter((position) => position === this.#position).length;
+    const fate = [known, ...fatesAfter(cascade, sent.rows.values(row, 0))][misses];
+    // The row is really missing, and the next error must not lead here again.
+    if (fate === undefined) return yield* this.#alone(sent, row, known, ordinaryPosition);
+    for (const image of imagesOf(sent.rows, row, fate)) sent.guessed.add(image);
+    yield* this.#alone(sent, row, fate, this.#position);
   }
 
-  *#alone(sent: ReadRows, row: number, known: RowFate, cascade: PossibleCascade | null): Events {
-    const { rows } = sent;
-    if (cascade !== null) this.#position += 1;
-    const position = cascade === null ? ordinaryPosition : this.#position;
-    const hasMissed = cascade !== null && this.#careful?.form.missed.includes(position) === true;
-    const fate = hasMissed ? cascade(rows.values(row, 0)) : known;
-    const images = imagesOf(rows, row, fate);
-    const [before, after] = images;
-    if (hasMissed) sent.guessed.add(before);
-    const half = after ? { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks } : sent;
-    const needsTwo = needsTwoSettings(sent, row);
-    if (fate === 'gone' || this.#isBySql(sent) || (needsTwo && hasNoCascade(sent, row))) {
-      if (fate !== 'gone') yield* this.#delete(half, row, before);
-      if (after !== undefined) yield* this.#insert(half, row, after);
-      return;
-    }
-    if (needsTwo) {
-      // The update must stay one, for its cascade. So the row is first stored under its settings.
-      yield* this.#delete(half, row, before);
-      yield* this.#insert(half, row, before);
-    }
-    yield* this.#open(sent.flags, settingsOf(sent, row));
-    const bytes = Buffer.concat(images.map((image) => encodeImage(rows.columns, image)));
-    yield this.#event(sent, bytes, position);
-  }
-
-  *#delete(sent: ReadRows, row: number, values: RowValues): Events {
-    if (this.#isBySql(sent)) {
-      yield* this.#close();
-      yield sqlEvent(this.#begin, deleteSql(sent.table, values), sent.flags);
-      yield sqlEvent(this.#begin, oneRowDeletedSql, sent.flags);
-      this.forgetSettings();
-    } else {
-      yield* this.#open(sent.flags, sent.settings?.[row]?.before ?? null);
-      yield halfOfUpdate(sent, EventType.deleteRows, [encodeImage(sent.rows.columns, values)]);
+  *#alone(sent: ReadRows, row: number, fate: RowFate, position: number): RowEvents {
+    const [before, after] = imagesOf(sent.rows, row, fate);
+    if (fate === 'gone') {
+      if (after !== undefined) yield* this.#writer.insert(sent, row, after);
+    } else if (after === undefined) yield* this.#writer.delete(sent, row, before, position);
+    else {
+      const kept = keptColumns(sent.table, before, after);
+      yield* this.#writer.update(sent, { row, before, after, kept, position });
     }
   }
 
-  *#insert(sent: ReadRows, row: number, values: RowValues): Events {
-    yield* this.#open(sent.flags, settingsOf(sent, row));
-    yield halfOfUpdate(sent, EventType.writeRows, [encodeImage(sent.rows.columns, values)]);
+  /** Whether a cascade can have changed the first row of this update after it was read. */
+  #mayBeginStale(head: RowsHead): boolean {
+    const { type, table } = head;
+    if (type !== EventType.updateRows || !table.definition?.key.length) return false;
+    return isChild(table) && (this.#cascades.deletedFrom.size > 0 || this.#followsUpdate(head));
   }
 
-  #event({ event, rows, flags }: ReadRows, bytes: Buffer, position: number): Uint8Array {
-    const changes = this.#careful === null ? { flags } : { flags, position };
-    return rowsEvent(event, [rows.head, bytes], changes);
+  /** Whether the statement has updated another table, which can cascade to this one. */
+  #followsUpdate({ table: { definition } }: RowsHead): boolean {
+    const mayFollow = definition?.foreignKeys.some(changesRows) === true;
+    return mayFollow && this.#cascades.updated.values().some((name) => name !== definition.name);
+  }
+
+  #recordChange({ type, table }: RowsHead): void {
+    const { deletedFrom, updated } = this.#cascades;
+    if (table.definition === null || type === EventType.writeRows) return;
+    (type === EventType.deleteRows ? deletedFrom : updated).add(table.definition.name);
+    // UPDATE IGNORE can leave the cascade of a parent that it then does not change.
+    if (this.#isMappedTwice(table))
+      for (const { parent } of table.definition.foreignKeys) updated.add(parent);
+  }
+
+  /** A table is mapped twice if the statement changes it both by itself and by a logged cascade. */
+  #isMappedTwice({ id }: FedTable): boolean {
+    return this.#statement.tables.filter((table) => table.id === id).length > 1;
   }
 
   /** Returns what a cascade of this statement may have done to these rows, in a careful form. */
   #recordChoices(sent: RowsHead): PossibleCascade | null {
-    if (this.#careful === null) return null;
-    const { choices } = this.#careful;
     const { definition, computed } = sent.table;
-    const isLinked = this.#unlogged(sent)?.needs(sent) === true;
-    choices.mayHaveStaleRows ||= isLinked && sent.type === EventType.updateRows;
-    choices.hasKeylessRows ||= mayDeleteBySql(sent);
+    if (this.#careful === null || definition === null) return null;
+    const { choices } = this.#careful;
     choices.hasHiddenValues ||= Boolean(computed?.hiddenIndexes.length);
-    if (sent.type !== EventType.deleteRows || definition === null) return null;
-    const { deletedFrom } = this.#statement;
-    if (!deletedFrom.includes(definition.name)) deletedFrom.push(definition.name);
-    return possibleCascade(definition, deletedFrom);
-  }
-
-  #isBySql(head: RowsHead): boolean {
-    if (!this.#mayUseSql) return false;
-    const isWanted = this.#careful?.form.sql === 'always' || isSearchedBySpatialIndex(head.table);
-    return isWanted && mayDeleteBySql({ ...head, flags: this.flagsFor(head) });
+    if (sent.type === EventType.writeRows) return null;
+    const isKeyless = definition.key.length === 0;
+    choices.mayHaveStaleRows ||= isKeyless && this.#followsUpdate(sent);
+    choices.hasKeylessRows ||= isKeyless && mayDeleteBySql(sent.table);
+    return possibleCascade(definition, this.#cascades);
   }
 
   #logged({ type, flags, table }: RowsHead): StaleRows | null {
     if ((flags & RowsFlag.hasCascadedRows) === 0 || !isChild(table)) return null;
-    this.#statement.logged ??= new StaleRows();
-    // A table is mapped twice if the statement changes it both by itself and by a cascade.
-    const maps = this.#statement.tables.filter(({ id }) => id === table.id);
+    this.#cascades.logged ??= new StaleRows(this.#careful?.form.assumesStale);
     // In a cycle of references, a delete cascades back to its own row, which is then logged twice.
     const mayMeetCycle = type === EventType.deleteRows && cascadesInItself(table);
-    if (maps.length > 1 || mayMeetCycle) this.#statement.logged.watch(table.id);
-    return this.#statement.logged;
+    if (this.#isMappedTwice(table) || mayMeetCycle) this.#cascades.logged.watch(table.id);
+    return this.#cascades.logged;
   }
 
   /** Where cascades are logged, a key tells what has become of a child that has one. */
   #lost({ flags }: RowsHead): LostKeys {
     const isLogged = (flags & RowsFlag.hasCascadedRows) !== 0;
-    this.#statement.lost ??= new LostKeys(
+    this.#cascades.lost ??= new LostKeys(
       linksOf(this.#statement.tables).filter(
         ({ child }) => !isLogged || child.definition?.key.length === 0,
       ),
     );
-    return this.#statement.lost;
+    return this.#cascades.lost;
   }
 
   #unlogged({ flags }: RowsHead): UnloggedCascades | null {
     const { tables } = this.#statement;
     if ((flags & RowsFlag.hasCascadedRows) !== 0 || !tables.some(isChild)) return null;
-    this.#statement.unlogged ??= new UnloggedCascades(
+    this.#cascades.unlogged ??= new UnloggedCascades(
       tables,
       this.#careful?.form.assumesStale === true,
     );
-    return this.#statement.unlogged;
-  }
-
-  /**
-   * What the applier needs before rows with these flags and settings. It takes its checks from the
-   * first event of a statement, although a trigger may turn them off for the second.
-   */
-  #open(flags: number, needed: RowSettings | null): readonly Uint8Array[] {
-    const settings = needed ?? this.#loggedSettings();
-    const checks = flags & ~RowsFlag.endOfStatement;
-    const events = checks === this.#checks ? [] : [...this.#close()];
-    this.#checks = checks;
-    if (settings !== null && !isSameSettings(settings, this.#settings)) {
-      events.push(...this.#close(), settingsEvent(this.#begin, settings));
-      this.#settings = settings;
-    }
-    if (!this.#isMapped) for (const { map } of this.#statement.tables) events.push(map);
-    this.#isMapped = true;
-    return events;
-  }
-
-  /** A mode or locale that was found for one table must not stay in effect for the next. */
-  #loggedSettings(): RowSettings | null {
-    const sent = this.#settings;
-    return sent && loggedSettingsOf(queryOf(this.#begin).statusVariables, sent.zone);
-  }
-
-  #close(): readonly Uint8Array[] {
-    const events = this.#isMapped ? [endOfStatement(this.#begin)] : [];
-    this.#isMapped = false;
-    return events;
+    return this.#cascades.unlogged;
   }
 }
 
-function settingsOf({ settings }: ReadRows, row: number): RowSettings | null {
-  return settings?.[row]?.after ?? null;
+/**
+ * InnoDB writes only the columns that an update changes, so a foreign key keeps what a cascade has
+ * given it since the row was read. An event without those columns does the same.
+ */
+function keptColumns({ definition }: FedTable, before: RowValues, after: RowValues): number[] {
+  if (definition === null || definition.key.length === 0) return [];
+  return definition.foreignKeys
+    .filter(changesRows)
+    .flatMap(({ columns }) => columns)
+    .filter((at) => textAt(before, [at]) === textAt(after, [at]));
 }
 
-/** A row was stored in one time zone, say, and is now updated in another. */
-function needsTwoSettings(sent: ReadRows, row: number): boolean {
-  const before = sent.settings?.[row]?.before ?? null;
-  return !isSameSettings(before, settingsOf(sent, row));
-}
-
-/** A foreign key refers to indexed columns, so an update of other columns cannot cascade. */
-function hasNoCascade(sent: ReadRows, row: number): boolean {
-  if (maySplitUpdate(sent)) return true;
-  const { rows, table } = sent;
-  const indexed = table.definition?.indexes.flatMap(({ columns }) => columns) ?? [];
-  return textAt(rows.values(row, 0), indexed) === textAt(rows.values(row, 1), indexed);
-}
-
-function halfOfUpdate(
-  { event, rows, flags }: ReadRows,
-  type: number,
-  images: readonly Buffer[],
-): Buffer {
-  const head = oneImageHead(rows.head, rows.columns.length);
-  const changes = { type, flags, position: ordinaryPosition };
-  return rowsEvent(event, [head, ...images], changes);
-}
-
-function newStatement(): Statement {
-  return { tables: [], logged: null, unlogged: null, lost: null, deletedFrom: [] };
+function noCascades(): Cascades {
+  return { logged: null, unlogged: null, lost: null, deletedFrom: new Set(), updated: new Set() };
 }
 
 function endsStatement({ flags }: RowsHead): boolean {

@@ -17,6 +17,7 @@ interface Link extends CascadeLink {
 
 const lostMax = 4096;
 const followedMax = 64;
+const nulledKeysMax = 8;
 
 /**
  * As `StaleRows`, for sources that do not log cascades: MySQL before 9.6. There a row is stale if
@@ -42,19 +43,24 @@ export class UnloggedCascades {
     return type !== EventType.writeRows && runsCascades && isLinked;
   }
 
-  /** Takes every row event. Unread rows may bring a key back, as may a third table's cascade. */
+  /**
+   * Takes every row event. Unread rows may bring children back to a key, as may a third table's
+   * cascade. A new parent with that key does not.
+   */
   record({ type, table }: RowsHead, isRead: boolean): void {
     if (type === EventType.deleteRows || this.#assumesStale) return;
     for (const link of this.#links) {
-      const mayCascade = type !== EventType.writeRows && hasOtherCascades(link);
-      if (joins(link, table) ? !isRead : mayCascade) link.lost.clear();
+      const mayCascade = joins(link, table) ? !isRead : hasOtherCascades(link);
+      if (type === EventType.writeRows ? link.child.id === table.id : mayCascade) link.lost.clear();
     }
   }
 
   /** Takes each row of the events that it needs, in order. */
   take({ id, definition }: FedTable, rows: EventRows, row: number): RowFate {
     const asChild = this.#links.filter(({ child }) => child.id === id);
-    const fate = afterCascades(rows.values(row, 0), asChild, definition?.key ?? []);
+    const keyOf = (link: Link, text: string): RowValues | 'gone' | undefined =>
+      this.#assumesStale ? link.lost.get(text) : lastKey(link.lost, text);
+    const fate = afterCascades(rows.values(row, 0), asChild, definition?.key ?? [], keyOf);
     const [before, after] = imagesOf(rows, row, fate);
     for (const { lost, foreignKey } of asChild) {
       if (this.#assumesStale) lost.clear();
@@ -66,26 +72,50 @@ export class UnloggedCascades {
   }
 }
 
-/** Gives the fate of a row that its delete has missed. */
-export type PossibleCascade = (values: RowValues) => RowFate;
+/** What a cascade can have done to a row that the applier misses. */
+export interface PossibleCascade {
+  /** The columns of each foreign key that it can have set to NULL. */
+  readonly nulled: readonly (readonly number[])[];
+  readonly mayBeGone: boolean;
+}
 
-/**
- * What a cascade can have done that no comparison of bytes shows: by a collation, or through a
- * third table. `deletedFrom` has the tables from which the statement has deleted, this one too.
- */
+/** The names of the tables that a statement has changed so far. */
+export interface ChangedTables {
+  readonly deletedFrom: ReadonlySet<string>;
+  readonly updated: ReadonlySet<string>;
+}
+
+/** For a cascade that no comparison of bytes shows: by a collation, or through a third table. */
 export function possibleCascade(
   { name, key, foreignKeys }: AppliedTable,
-  deletedFrom: readonly string[],
+  { deletedFrom, updated }: ChangedTables,
 ): PossibleCascade | null {
-  const nulled = foreignKeys
-    .filter(({ onDelete, parent }) => onDelete === 'SET NULL' && deletedFrom.includes(parent))
-    .flatMap(({ columns }) => columns);
-  if (key.length === 0 && nulled.length > 0)
-    return (values) => values.map((value, at) => (nulled.includes(at) ? null : value));
-  const mayBeGone = foreignKeys.some(
-    ({ onDelete, parent }) => onDelete === 'CASCADE' && (deletedFrom.length > 1 || parent === name),
-  );
-  return mayBeGone ? () => 'gone' : null;
+  const hasOther = (tables: ReadonlySet<string>): boolean => tables.size > Number(tables.has(name));
+  const reached = foreignKeys.map(({ parent, columns, onDelete, onUpdate }) => {
+    const afterDelete = hasOther(deletedFrom) || deletedFrom.has(parent) ? onDelete : null;
+    const afterUpdate = hasOther(updated) ? onUpdate : null;
+    // A row whose own key has changed is gone, as in `afterCascades`.
+    const movesKey = afterUpdate === 'CASCADE' && columns.some((at) => key.includes(at));
+    const nulls = key.length === 0 && (afterDelete ?? afterUpdate) === 'SET NULL';
+    return { columns, nulls, removes: afterDelete === 'CASCADE' || movesKey };
+  });
+  const nulled = reached.filter(({ nulls }) => nulls).map(({ columns }) => columns);
+  const mayBeGone = reached.some(({ removes }) => removes);
+  return nulled.length > 0 || mayBeGone ? { nulled, mayBeGone } : null;
+}
+
+/**
+ * The fates to try for a row, in order. A cascade leaves no child with the old value. So the row
+ * that is found with the fewest NULLs is the right one, and a row that is gone is never found.
+ */
+export function fatesAfter({ nulled, mayBeGone }: PossibleCascade, values: RowValues): RowFate[] {
+  const fates = nulled
+    .slice(0, nulledKeysMax)
+    .reduce<number[][]>((unions, key) => unions.concat(unions.map((one) => [...one, ...key])), [[]])
+    .slice(1)
+    .sort((one, other) => one.length - other.length)
+    .map((columns): RowFate => values.map((value, at) => (columns.includes(at) ? null : value)));
+  return mayBeGone ? [...fates, 'gone'] : fates;
 }
 
 function joins({ parent, child }: Link, { id }: FedTable): boolean {
@@ -99,11 +129,16 @@ function hasOtherCascades({ parent, child, foreignKey }: Link): boolean {
 }
 
 /** A row whose own key a cascade has changed is another row to InnoDB, so the old one is gone. */
-function afterCascades(values: RowValues, links: readonly Link[], key: readonly number[]): RowFate {
+function afterCascades(
+  values: RowValues,
+  links: readonly Link[],
+  key: readonly number[],
+  keyOf: (link: Link, old: string) => RowValues | 'gone' | undefined,
+): RowFate {
   let current = values;
-  for (const { foreignKey, lost } of links) {
-    const { columns } = foreignKey;
-    const now = lost.get(textAt(values, columns));
+  for (const link of links) {
+    const { columns } = link.foreignKey;
+    const now = keyOf(link, textAt(values, columns));
     if (now === 'gone') return now;
     if (now === undefined) continue;
     current = current.map((value, at) =>
@@ -112,6 +147,17 @@ function afterCascades(values: RowValues, links: readonly Link[], key: readonly 
   }
   if (current === values) return 'as-logged';
   return textAt(current, key) === textAt(values, key) ? current : 'gone';
+}
+
+/** Follows a parent whose key has changed several times. */
+function lastKey(lost: Link['lost'], first: string): RowValues | 'gone' | undefined {
+  let now = lost.get(first);
+  for (let steps = 0; typeof now === 'object' && steps < lost.size; steps += 1) {
+    const next = lost.get(valuesText(now));
+    if (next === undefined) break;
+    now = next;
+  }
+  return now;
 }
 
 function remember(link: Link, before: RowValues, after: RowValues | undefined): void {

@@ -4,7 +4,7 @@ import type { SourceEdit } from '../../support/planted-source.ts';
 export interface ReplayMutation {
   readonly id: string;
   readonly edit: SourceEdit;
-  /** A pattern for the names of tests in `replay-rows.test.ts`, of which one must fail. */
+  /** A pattern for the names of tests in `replay-*.test.ts`, of which one must fail. */
   readonly tests: string;
 }
 
@@ -16,7 +16,7 @@ export const replayMutations: readonly ReplayMutation[] = [
   {
     id: 'cascades-run-twice',
     edit: edit('built-events.ts', 'flags | RowsFlag.noForeignKeyChecks', 'flags'),
-    tests: 'too large to be read',
+    tests: 'is stored literally too',
   },
   {
     id: 'stale-rows-as-logged',
@@ -45,7 +45,7 @@ export const replayMutations: readonly ReplayMutation[] = [
   },
   {
     id: 'sql-delete-may-miss',
-    edit: edit('row-rewriter.ts', 'yield sqlEvent(this.#begin, oneRowDeletedSql, sent.flags);', ''),
+    edit: edit('delete-by-sql.ts', "'ROW_COUNT() <> 1'", "'FALSE'"),
     tests: 'really lacks',
   },
   {
@@ -54,9 +54,19 @@ export const replayMutations: readonly ReplayMutation[] = [
     tests: 'in the second write',
   },
   {
-    id: 'unprobed-row-not-compared',
-    edit: edit('fed-transaction.ts', 'answer?.unverified ?? []', '[]'),
-    tests: 'too large to be probed',
+    id: 'logged-value-not-stored',
+    edit: edit('row-writer.ts', '!computed?.storable.length', 'computed'),
+    tests: 'the name that the primary stored',
+  },
+  {
+    id: 'large-row-not-probed',
+    edit: edit('settings/settings-finder.ts', 'Math.max(batchBytesMax, largest)', 'batchBytesMax'),
+    tests: 'a large row gets the value',
+  },
+  {
+    id: 'look-alike-stays-first',
+    edit: edit('row-writer.ts', 'takeFirstPlaceSql(table, values)', '[]'),
+    tests: 'differ only in their place',
   },
   {
     id: 'offset-in-text-ignored',

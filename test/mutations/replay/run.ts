@@ -33,11 +33,12 @@ async function firstFailure(tests: string, edits: readonly SourceEdit[]): Promis
     return own.length === 0 ? null : withEdits(source, own, path);
   };
   const vitest = await startVitest(
-    ['test/integration/replay-rows.test.ts'],
+    ['rows', 'cascades', 'keyless'].map((name) => `test/integration/replay-${name}.test.ts`),
     {
       root,
       config: false,
       watch: false,
+      fileParallelism: false,
       // A cached module would escape its mutation.
       fsModuleCache: false,
       reporters: [{}],
@@ -49,11 +50,13 @@ async function firstFailure(tests: string, edits: readonly SourceEdit[]): Promis
     },
     { plugins: [{ name: 'mutation', enforce: 'pre', transform }] },
   );
-  const [file] = vitest.state.getTestModules();
-  const [failed] = file?.children.allTests('failed') ?? [];
-  const [passed] = file?.children.allTests('passed') ?? [];
+  const files = vitest.state.getTestModules();
+  const [failed] = files.flatMap((file) => [...file.children.allTests('failed')]);
+  const [passed] = files.flatMap((file) => [...file.children.allTests('passed')]);
   if ((failed ?? passed) === undefined)
-    throw new Error(`no test has run for "${tests}"`, { cause: file?.errors() });
+    throw new Error(`no test has run for "${tests}"`, {
+      cause: files.flatMap((file) => file.errors()),
+    });
   if (planted < edits.length) throw new Error(`the tests do not load ${edits[0]?.file}`);
   return failed?.name ?? null;
 }

@@ -8,6 +8,7 @@ import {
 } from './row-settings.ts';
 
 const knownMax = 4;
+const allLocales: readonly number[] = [...Array(localeCount).keys()];
 
 /**
  * The settings to try for a row, the likelier ones first. `known` has settings that were seen in
@@ -29,7 +30,16 @@ export function* candidatesFor(
   yield* combined(zones, modes, locales);
   if (usesZone) yield* combined(new Set([...zoneOffsets(60), ...zoneOffsets(15)]), modes, locales);
   yield* combined(zones, otherModes(likely.sqlMode), locales);
-  if (usesLocale) yield* combined(zones, [likely.sqlMode], [...Array(localeCount).keys()]);
+  if (usesLocale) yield* combined(zones, [likely.sqlMode], allLocales);
+}
+
+/** The last resort, for a session that has changed two settings to values that were never seen. */
+export function* pairedCandidatesFor(
+  { usesLocale }: ComputedValues,
+  likely: RowSettings,
+): Generator<RowSettings> {
+  yield* combined(zoneOffsets(15), otherModes(likely.sqlMode), [likely.locale]);
+  if (usesLocale) yield* combined(zoneOffsets(15), [likely.sqlMode], allLocales);
 }
 
 function* combined(

@@ -7,6 +7,8 @@ export interface ComputedValues {
   readonly generated: readonly number[];
   /** Those of them whose old value must come out right too, to find the row or an index entry. */
   readonly searched: readonly number[];
+  /** The generated columns that an event can give any value: stored ones without an index. */
+  readonly storable: readonly number[];
   readonly checks: readonly string[];
   /** The columns that all of the above consist of, or read. */
   readonly columns: readonly number[];
@@ -28,8 +30,22 @@ const temporalTypes = /^(?:date|time)/;
 const textTypes = /^(?:\w*(?:char|text|binary|blob)|json|enum|set)/;
 /** Those functions, and a literal with an offset from UTC. */
 const zoneFunctions = /from_unixtime\(|unix_timestamp\(|[+-]\d\d:\d\d'/;
+const boundFunctions = /(?:month|day)name\(/;
 const localeFunctions =
   /monthname\(|dayname\(|(?:date_format|from_unixtime)\(.*(?:%[MWab]| x'|,[^']*`)/s;
+
+/** Whether events can store all computed values of a table, whatever the applier's settings are. */
+export function isStorable({ generated, storable }: ComputedValues): boolean {
+  return generated.every((at) => storable.includes(at));
+}
+
+/** Whether the applier computes DAYNAME or MONTHNAME, although no event can correct the result. */
+export function hasUncertainNames(
+  { columns }: AppliedTable,
+  { generated }: ComputedValues,
+): boolean {
+  return generated.some((at) => boundFunctions.test(columns[at]?.generated?.expression ?? ''));
+}
 
 /** Null if the table computes nothing from dates or times. */
 export function computedValuesOf(table: AppliedTable): ComputedValues | null {
@@ -50,19 +66,27 @@ export function computedValuesOf(table: AppliedTable): ComputedValues | null {
   const used = [...indexed, ...columnsIn([...expressions, ...table.checks].join(), columns)];
   const isStored = (at: number): boolean => columns[at]?.generated?.isStored === true;
   const assignment = (at: number): string => `${columns[at]?.name} = ${expressions[at]}`;
-  const generated = [...columns.keys()].filter(
+  const storable = [...columns.keys()].filter(
+    (at) => key.length > 0 && isStored(at) && !indexed.includes(at),
+  );
+  const temporal = [...columns.keys()].filter(
     (at) =>
       expressions[at] !== '' && (isStored(at) || used.includes(at)) && isTemporal(assignment(at)),
+  );
+  // No settings decide what these functions return, so the search leaves them out where it can.
+  const generated = temporal.filter(
+    (at) => !storable.includes(at) || !boundFunctions.test(assignment(at)),
   );
   const checks = table.checks.filter(isTemporal);
   const hiddenIndexes = indexes
     .filter(({ parts }) => parts.some((part) => part.startsWith('(') && usesZone(part)))
     .map(({ name, parts }) => ({ name, parts }));
   const all = [...generated.map(assignment), ...checks].join();
-  if (all === '' && hiddenIndexes.length === 0) return null;
+  if (temporal.length + checks.length + hiddenIndexes.length === 0) return null;
   return {
     generated,
     searched: generated.filter((at) => !isStored(at) || key.length === 0 || key.includes(at)),
+    storable,
     checks,
     columns: [...new Set(columnsIn(all, columns))],
     usesZone:
@@ -70,7 +94,7 @@ export function computedValuesOf(table: AppliedTable): ComputedValues | null {
       generated.some((at) => usesZone(expressions[at] ?? '', columns[at]?.type)),
     readsText: hasType(all, textTypes),
     usesLocale: [...generated.map(assignment), ...checks].some((sql) => localeFunctions.test(sql)),
-    bindsLocale: /(?:month|day)name\(/.test(all),
+    bindsLocale: boundFunctions.test([...temporal.map(assignment), ...checks].join()),
     usesFractions: generated.some((at) => /^(?:date)?time/.test(columns[at]?.type ?? '')),
     hiddenIndexes,
   };

@@ -3,8 +3,8 @@ import type { EventRows } from '../../../formats/rows/rows-event.ts';
 import { textOf } from '../../../server/control/server-facts.ts';
 import type { AppliedTable } from '../applied-table.ts';
 import { type ApplierSql, isRefusal } from '../applier-sql.ts';
-import { candidatesFor } from './candidates.ts';
-import type { ComputedValues } from './computed-values.ts';
+import { candidatesFor, pairedCandidatesFor } from './candidates.ts';
+import { type ComputedValues, isStorable } from './computed-values.ts';
 import {
   type ImageSettings,
   isPlainZone,
@@ -15,7 +15,7 @@ import {
   zoneOffsets,
 } from './row-settings.ts';
 import { SampleBatch } from './sample-batch.ts';
-import { type RowSamples, SettingsProbe, samplesOf } from './settings-probe.ts';
+import { oversized, type RowSamples, SettingsProbe, samplesOf } from './settings-probe.ts';
 import type { ZoneHints } from './zone-hints.ts';
 
 export interface SettingsQuestion {
@@ -58,6 +58,7 @@ export interface ProbeAccess {
 
 const nodeAccess: ProbeAccess = { schema: 'mysql', settings: ['innodb_strict_mode = OFF'] };
 const batchRowsMax = 1000;
+/** A statement of this size fits into the smallest `max_allowed_packet` that anybody uses. */
 const batchBytesMax = 256 * 1024;
 const probesMax = 64;
 const fittingMax = 256;
@@ -82,8 +83,7 @@ export class SettingsFinder {
   /** The settings of recent rows of any table, the newest first. */
   #used: readonly RowSettings[] = [];
   #serial = 0;
-  /** Some rows have got another locale than `en_US`. */
-  #hasOtherLocale = false;
+  #packetBytes: number | null = null;
 
   constructor(ask: ApplierSql, hints: ZoneHints, clock: Clock, access: ProbeAccess = nodeAccess) {
     this.#access = access;
@@ -119,16 +119,13 @@ export class SettingsFinder {
       answer.settings.push({ before: likely, after: likely });
     }
     this.#recordUsed(answer.settings.at(-1)?.after ?? likely);
-    this.#hasOtherLocale ||= answer.settings.some(
-      ({ before, after }) => before.locale + after.locale > 0,
-    );
-    const isProbeBlind = question.computed.bindsLocale && this.#hasOtherLocale;
-    return isProbeBlind ? { ...answer, unverified: [...answer.settings.keys()] } : answer;
+    return answer;
   }
 
   /** One time zone for the first rows of an insert; the likely one if none fits them all. */
   async findCommonZone(question: SettingsQuestion): Promise<string> {
     const { likely, computed } = question;
+    const isSmall = await this.#sizeCheck(computed);
     const samples = new Set(
       batchOf(question, 0)
         .flatMap(({ after }) => after ?? [])
@@ -150,6 +147,7 @@ export class SettingsFinder {
   async #findBatch(question: SettingsQuestion, answer: SettingsAnswer): Promise<void> {
     const rows = batchOf(question, answer.settings.length);
     const samples = rows.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
+    const isSmall = await this.#sizeCheck(question.computed);
     const probe = samples.length === 0 ? null : await this.#probeOf(question);
     const batch = probe && new SampleBatch(this.#ask, probe.sql, new Set(samples.filter(isSmall)));
     const first = answer.settings.at(-1)?.after ?? question.likely;
@@ -211,6 +209,16 @@ export class SettingsFinder {
     const named = await this.#ask('SELECT Name AS name FROM mysql.time_zone_name LIMIT 2000');
     const names = named.map((row) => textOf(row, 'name')).filter(isPlainZone);
     yield* [...names, ...zoneOffsets(1)].map(inZone);
+    if (needsSettings(computed)) yield* pairedCandidatesFor(computed, likely);
+  }
+
+  /** Whether a sample can be tried. A large one is tried only if its row has no other way. */
+  async #sizeCheck(computed: ComputedValues): Promise<(sample: string) => boolean> {
+    const sql = 'SELECT @@max_allowed_packet AS bytes';
+    this.#packetBytes ??= Number(textOf((await this.#ask(sql))[0], 'bytes'));
+    // A batch can end with both images of a large row.
+    const largest = needsSettings(computed) ? (this.#packetBytes - 2 * batchBytesMax) / 2 : 0;
+    return (sample) => sample !== oversized && sample.length <= Math.max(batchBytesMax, largest);
   }
 
   #recordUsed(settings: RowSettings): void {
@@ -239,9 +247,8 @@ export class SettingsFinder {
   }
 }
 
-/** A statement must fit into the smallest `max_allowed_packet` that anybody uses. */
-function isSmall(sample: string): boolean {
-  return sample.length <= batchBytesMax;
+function needsSettings(computed: ComputedValues): boolean {
+  return !isStorable(computed) || computed.checks.length > 0;
 }
 
 function batchOf({ computed, type, rows }: SettingsQuestion, first: number): readonly RowSamples[] {

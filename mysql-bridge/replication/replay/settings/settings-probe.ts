@@ -14,9 +14,14 @@ const isBeforeColumn = '`binraft is before`';
 /** A date with a zero part, or one that its month may not have. */
 const invalidDate = /'(?:0000-|\d{4}-(?:00|\d\d-00|02-(?:29|3)|(?:04|06|09|11)-31))/;
 const fewSamples = 200;
+/** More would take the node too long to turn into text. */
+const sampleBytesMax = 64 * 1024 * 1024;
 /** An offset such as `+09:00`, in the hexadecimal literal of a text. */
 const offset = /2[bd]3\d3\d3a3\d3\d/;
 const fraction = /:\d\d\.0*[1-9]/;
+
+/** Stands for a sample that is too large to be tried. */
+export const oversized = 'oversized';
 
 /** The values of a row's images as SQL lists. An image is null if no setting can affect it. */
 export interface RowSamples {
@@ -34,6 +39,8 @@ export function samplesOf(
   if (columns.length === 0) return { before: null, after: null };
   const sampleOf = (image: number, isBefore: boolean): string | null => {
     const values = rows.values(row, image);
+    if (columns.reduce((sum, at) => sum + (values[at]?.length ?? 0), 0) > sampleBytesMax)
+      return oversized;
     const literals = columns.map((at) => {
       const column = rows.columns[at];
       return column === undefined ? 'NULL' : rowLiteral(column, values[at] ?? null);

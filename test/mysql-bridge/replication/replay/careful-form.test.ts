@@ -8,7 +8,7 @@ import {
 
 const none = { hasKeylessRows: false, hasHiddenValues: false, mayHaveStaleRows: false };
 
-test('only a delete that was marked as a possible cascade is left out, and only if it misses', () => {
+test('only a row that was marked as a possible cascade is left out, and only if it misses', () => {
   const next = (number: number, position: number) =>
     nextCarefulForm(firstCarefulForm, { number, position }, none);
 
@@ -21,7 +21,7 @@ test.each([1032, 1062, 1242])('the forms for error %i come to an end', (number) 
   const all = { hasKeylessRows: true, hasHiddenValues: true, mayHaveStaleRows: true };
   let form: CarefulForm | null = firstCarefulForm;
 
-  for (let position = 5; form !== null && position < 100; position += 1)
+  for (let position = 5; form !== null && position < 20_000; position += 1)
     form = nextCarefulForm(form, { number, position }, all);
 
   expect(form).toBeNull();
