@@ -122,6 +122,10 @@ describe('guesses', () => {
   // These functions keep the locale of the session that has opened the table.
   test.each([
     'name VARCHAR(20) AS (DAYNAME(d)) STORED',
+    "j JSON DEFAULT ('1'), v INT AS (j + 0), name VARCHAR(20) AS (DAYNAME(d + INTERVAL v DAY)) STORED",
+    'day DATE AS (DATE(d)) STORED, name VARCHAR(20) AS (DAYNAME(day)) STORED, KEY (day)',
+    'name TEXT AS (DAYNAME(d)) STORED, v TEXT AS (UPPER(name)), month TEXT AS (CONCAT(v, MONTHNAME(d))) STORED',
+    'copy TEXT AS (DATE(d)) STORED, name TEXT AS (DAYNAME(copy)) STORED',
     'name VARCHAR(20) AS (MONTHNAME(d)) STORED, short CHAR(3) AS (LEFT(name, 3)) STORED',
     "name VARCHAR(9) AS (IF(id > 9, DAYNAME(d), 'none')) STORED NOT NULL, hour INT AS (HOUR(d)) STORED, KEY (hour)",
   ])('every row has the name that the primary stored: %s', async (columns) => {

@@ -107,6 +107,12 @@ export function columnsIn(sql: string, columns: readonly AppliedColumn[]): reado
     .filter((position) => position >= 0);
 }
 
+/** This column, and all from which it is generated. */
+export function withInputs(at: number, columns: readonly AppliedColumn[]): readonly number[] {
+  const inputs = columnsIn(columns[at]?.generated?.expression ?? '', columns);
+  return [at, ...inputs.flatMap((input) => withInputs(input, columns))];
+}
+
 function namesIn(sql: string): readonly string[] {
   return (sql.match(quoted) ?? []).filter((found) => found.startsWith('`'));
 }

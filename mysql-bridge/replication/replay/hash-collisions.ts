@@ -2,7 +2,7 @@ import { crc32 } from '../../../base/crc32.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
 import { BinlogType } from '../../formats/rows/column-types.ts';
 import { imageParts, type RowValues, rowsHeadOf } from '../../formats/rows/rows-event.ts';
-import { columnsIn, isUnique, searchIndexes } from './applied-table.ts';
+import { isUnique, searchIndexes, withInputs } from './applied-table.ts';
 import type { FedTable } from './fed-table.ts';
 import { valuesAt } from './lost-keys.ts';
 import {
@@ -38,13 +38,7 @@ export function identifyingColumns(
     (index) => isUnique(index) && !valuesAt(values, index.columns).includes(null),
   );
   // MySQL 8.0 computes a generated column again before it searches by it.
-  const withInputs = (at: number): readonly number[] => [
-    at,
-    ...columnsIn(definition.columns[at]?.generated?.expression ?? '', definition.columns).flatMap(
-      withInputs,
-    ),
-  ];
-  return found?.columns.flatMap(withInputs) ?? null;
+  return found?.columns.flatMap((at) => withInputs(at, definition.columns)) ?? null;
 }
 
 /** InnoDB refuses a full-text document id that has been used before. */

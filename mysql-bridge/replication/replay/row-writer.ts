@@ -155,12 +155,17 @@ export class RowWriter {
 
   /**
    * An applier keeps the logged value of a generated column if the new image lacks the columns that
-   * it reads, but only in the first row of an event.
+   * it reads, but only in the first row of an event. A column can read the ones before it.
    */
   *#storeGenerated(sent: ReadRows, values: RowValues): RowEvents {
     const { computed } = sent.table;
     if (!computed?.storable.length) return;
-    yield eventOf(sent, EventType.updateRows, [[values], [values, computed.storable]]);
+    const searched = [...values.keys()].filter((at) => !computed.blobInputs.includes(at));
+    for (const at of computed.storable)
+      yield eventOf(sent, EventType.updateRows, [
+        [values, searched],
+        [values, [at]],
+      ]);
   }
 }
 

@@ -1,4 +1,4 @@
-import { type AppliedTable, blanked, columnsIn } from '../applied-table.ts';
+import { type AppliedTable, blanked, columnsIn, withInputs } from '../applied-table.ts';
 import type { FunctionalIndex } from './index-lookups.ts';
 
 /** What an applier computes again for the rows of a table, as far as settings can change it. */
@@ -7,8 +7,10 @@ export interface ComputedValues {
   readonly generated: readonly number[];
   /** Those of them whose old value must come out right too, to find the row or an index entry. */
   readonly searched: readonly number[];
-  /** The generated columns that an event can give any value: stored ones without an index. */
+  /** Stored columns without an index that depend on settings. An event can give them any value. */
   readonly storable: readonly number[];
+  /** The BLOBs that those read. The applier counts them as written even in the old image. */
+  readonly blobInputs: readonly number[];
   readonly checks: readonly string[];
   /** The columns that all of the above consist of, or read. */
   readonly columns: readonly number[];
@@ -28,6 +30,7 @@ export interface ComputedValues {
 const temporalWords = /date|time|year|quarter|month|week|day|hour|minute|second|\bextract|_tz/i;
 const temporalTypes = /^(?:date|time)/;
 const textTypes = /^(?:\w*(?:char|text|binary|blob)|json|enum|set)/;
+const blobTypes = /^(?:\w*(?:text|blob)|json|vector|geom|multi|point|line|poly)/;
 /** Those functions, and a literal with an offset from UTC. */
 const zoneFunctions = /from_unixtime\(|unix_timestamp\(|[+-]\d\d:\d\d'/;
 const boundFunctions = /(?:month|day)name\(/;
@@ -66,13 +69,16 @@ export function computedValuesOf(table: AppliedTable): ComputedValues | null {
   const used = [...indexed, ...columnsIn([...expressions, ...table.checks].join(), columns)];
   const isStored = (at: number): boolean => columns[at]?.generated?.isStored === true;
   const assignment = (at: number): string => `${columns[at]?.name} = ${expressions[at]}`;
-  const storable = [...columns.keys()].filter(
-    (at) => key.length > 0 && isStored(at) && !indexed.includes(at),
-  );
   const temporal = [...columns.keys()].filter(
     (at) =>
       expressions[at] !== '' && (isStored(at) || used.includes(at)) && isTemporal(assignment(at)),
   );
+  const blobsIn = (at: number): readonly number[] =>
+    withInputs(at, columns).filter((one) => one !== at && blobTypes.test(columns[one]?.type ?? ''));
+  const storable = [...columns.keys()]
+    .filter((at) => key.length > 0 && isStored(at) && !indexed.includes(at))
+    .filter((at) => withInputs(at, columns).some((one) => temporal.includes(one)))
+    .filter((at) => !blobsIn(at).some((blob) => key.includes(blob)));
   // No settings decide what these functions return, so the search leaves them out where it can.
   const generated = temporal.filter(
     (at) => !storable.includes(at) || !boundFunctions.test(assignment(at)),
@@ -87,6 +93,7 @@ export function computedValuesOf(table: AppliedTable): ComputedValues | null {
     generated,
     searched: generated.filter((at) => !isStored(at) || key.length === 0 || key.includes(at)),
     storable,
+    blobInputs: storable.flatMap(blobsIn),
     checks,
     columns: [...new Set(columnsIn(all, columns))],
     usesZone:
