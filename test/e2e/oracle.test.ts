@@ -147,11 +147,12 @@ describe('version 0.7.0', () => {
     ]);
   });
 
-  test.each([
-    "CREATE TABLE t (e ENUM('a', '👍')) SELECT 1 AS n LIMIT 0",
-    "CREATE FUNCTION f() RETURNS ENUM('a', '👍') DETERMINISTIC RETURN 1",
-  ])('a member that has lost its emoji is found without a row: %s', async (sql) => {
-    expect(await findsOf(sql)).toContain('a restore differs in members');
+  test('a member that has lost its emoji is found without a row', async () => {
+    const finds = await findsOf(
+      "CREATE TABLE t (e ENUM('a', '👍'))",
+      'CREATE TABLE u SELECT * FROM t',
+    );
+    expect(finds).toContain('a restore differs in members');
   });
 
   test('a repair is a finding, although the nodes are equal afterwards', async () => {

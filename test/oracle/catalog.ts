@@ -9,6 +9,7 @@ export interface Column {
   readonly type: string;
   readonly isNullable: boolean;
   readonly isText: boolean;
+  readonly hasConstantDefault: boolean;
   readonly isGenerated: boolean;
   readonly isVirtual: boolean;
   /** Empty unless it is generated. */
@@ -46,6 +47,7 @@ export const showGeneratedKeys =
 export async function readCatalog(root: Connection): Promise<Catalog> {
   const [columns] = await root.query<RowDataPacket[]>(
     `SELECT table_name AS tableName, column_name AS name, CONVERT(column_type USING utf8mb4) AS type,
+       column_default IS NOT NULL AS hasDefault,
        is_nullable AS nullable, extra AS extra, column_key AS kind, collation_name AS collation,
        CONVERT(generation_expression USING utf8mb4) AS expression
      FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
@@ -111,6 +113,7 @@ function columnOf(row: RowDataPacket): Column {
     isGenerated: /(?:VIRTUAL|STORED) GENERATED/.test(row['extra']),
     isVirtual: row['extra'].includes('VIRTUAL GENERATED'),
     isText: ![null, 'binary'].includes(row['collation']),
+    hasConstantDefault: row['hasDefault'] === 1 && !row['extra'].includes('DEFAULT_GENERATED'),
     expression: row['expression'],
     isAutoIncrement: row['extra'].includes('auto_increment'),
     isKey: row['kind'] === 'PRI',

@@ -1,7 +1,7 @@
-import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { readCatalog, showGeneratedKeys } from './catalog.ts';
+import type { Connection } from 'mysql2/promise';
+import { type Column, readCatalog, showGeneratedKeys, type Table } from './catalog.ts';
 import { isDataError, linesOf, readCells } from './cells.ts';
-import { readHiddenDefinitions, readReturnedMembers } from './hidden-definitions.ts';
+import { readFloatDefaults, readMembers } from './hidden-definitions.ts';
 import { readLookups } from './index-lookups.ts';
 import { database } from './statement.ts';
 
@@ -136,23 +136,16 @@ export async function readContents(root: Connection): Promise<Contents> {
     const lines = linesOf(await readCells(root, sql)).map((line) => line.replaceAll('`', ''));
     sections.push({ topic, subject: '', lines });
   }
-  const [columns] = await root.query<RowDataPacket[]>(
-    `SELECT table_name AS tableName, column_name AS name, CONVERT(data_type USING ascii) AS type,
-       CONVERT(column_type USING utf8mb4) AS definition, extra AS extra
-     FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
-     WHERE table_schema = '${database}' AND table_type = 'BASE TABLE'
-     ORDER BY table_name, ordinal_position`,
-  );
-  sections.push({ topic: 'members', subject: 'functions', lines: await readReturnedMembers(root) });
   for (const table of catalog) {
     const { name: subject } = table;
-    const own = columns.filter(({ tableName }) => tableName === subject);
-    const { defaults, members } = await readHiddenDefinitions(root, subject, own);
-    const blobDefaults = await readBlobDefaults(root, subject);
+    const defaults = [
+      ...(await readFloatDefaults(root, table)),
+      ...(await readBlobDefaults(root, subject)),
+    ];
     sections.push(
-      { topic: 'members', subject, lines: members },
-      { topic: 'defaults', subject, lines: [...defaults, ...blobDefaults] },
-      ...(await readTable(root, subject, own)),
+      { topic: 'members', subject, lines: await readMembers(root, table) },
+      { topic: 'defaults', subject, lines: defaults },
+      ...(await readTable(root, table)),
     );
   }
   // These come last, because a damaged index excuses them, and must not hide another difference.
@@ -178,21 +171,25 @@ async function readBlobDefaults(root: Connection, table: string): Promise<readon
 /** Each column by itself, which names the type at fault, and then whole rows. */
 async function readTable(
   root: Connection,
-  table: string,
-  columns: readonly RowDataPacket[],
+  { name: table, columns }: Table,
 ): Promise<readonly Section[]> {
   // A FLOAT is printed with six digits, unless it is widened first.
   const list = columns.map(
-    ({ name, type }) => root.escapeId(name) + (type === 'float' ? ' * 1e0' : ''),
+    ({ name, type }) => root.escapeId(name) + (type.startsWith('float') ? ' * 1e0' : ''),
   );
   const select = `SELECT ${list} FROM ${database}.${root.escapeId(table)} USE INDEX ()`;
   const rows = await readCells(root, select).catch(rowsOfDataError);
-  const byColumn = columns.map(({ name, type, extra }, position) => ({
-    topic: `${/auto_increment|(?:VIRTUAL|STORED) GENERATED/.exec(extra)?.[0] ?? type} values`,
-    subject: `${table}.${name}`,
+  const byColumn = columns.map((column, position) => ({
+    topic: `${kindOf(column)} values`,
+    subject: `${table}.${column.name}`,
     lines: rows.map((cells) => cells[position] ?? '').sort(),
   }));
   return [...byColumn, { topic: 'rows', subject: table, lines: linesOf(rows) }];
+}
+
+function kindOf({ type, isAutoIncrement, isGenerated, isVirtual }: Column): string {
+  if (isGenerated) return isVirtual ? 'VIRTUAL GENERATED' : 'STORED GENERATED';
+  return isAutoIncrement ? 'auto_increment' : type.replace(/\W.*/s, '');
 }
 
 function rowsOfDataError(thrown: unknown): readonly string[][] {

@@ -73,10 +73,18 @@ async function contradictionsOf(
   const count = (hint: string, test: string): string =>
     `(SELECT COUNT(*) FROM ${table} ${hint} WHERE ${expression} ${test})`;
   try {
-    const scan = `SELECT DISTINCT CAST(QUOTE(${expression}) AS CHAR) FROM ${table} USE INDEX ()`;
-    const values = (await readBytes(root, scan)).map(([cell]) => `<=> ${cell ?? 'NULL'}`).sort();
-    // The last one finds entries that deleted rows have left behind.
-    const tests = [...values, 'IS NOT NULL'];
+    const scan = `SELECT DISTINCT CAST(QUOTE(${expression}) AS CHAR) FROM ${table} USE INDEX ()
+      WHERE ${expression} IS NOT NULL`;
+    // MySQL uses a functional index only for a literal of its own type.
+    const literals = (await readBytes(root, scan))
+      .map(([cell]) => String(cell))
+      .flatMap((text) => (/^'-?[\d.]+'$/.test(text) ? [text, text.slice(1, -1)] : text))
+      .sort();
+    if (literals.length === 0) return [];
+    // The ranges find entries that deleted rows have left behind.
+    const tests = literals.flatMap((literal) =>
+      ['=', '<', '>'].map((sign) => `${sign} ${literal}`),
+    );
     const hints = [`FORCE INDEX (${root.escapeId(name)})`, 'USE INDEX ()'];
     const counts = tests.flatMap((test) => hints.map((hint) => count(hint, test)));
     const [found = []] = await readBytes(root, `SELECT ${counts}`);

@@ -112,7 +112,11 @@ const partitionedTable: fc.Arbitrary<Writer> = fc
 
 const returningMembers: fc.Arbitrary<Writer> = standalone(
   fc
-    .constantFrom("ENUM('a', '👍')", "SET('🎉', 'b')")
+    .constantFrom(
+      "ENUM('a', '👍')",
+      "SET('🎉', 'b')",
+      "ENUM('👍', '👎') CHARSET utf8mb4 COLLATE utf8mb4_bin",
+    )
     .map((type) => [
       `CREATE FUNCTION mood() RETURNS ${type} DETERMINISTIC RETURN 2`,
       'SELECT mood()',

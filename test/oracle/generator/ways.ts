@@ -44,8 +44,7 @@ const afterComments: readonly Way[] = [
   direct((sql) => ({ sql: sql.replace(' ', ' '.repeat(17_000)) })),
 ];
 
-const onTheServer: readonly Way[] = [
-  indirect((sql) => [`CREATE PROCEDURE p() BEGIN ${sql}; END`, 'CALL p()', 'DROP PROCEDURE p']),
+const byPrepare: readonly Way[] = [
   indirect((sql) => [`PREPARE s FROM ${asString(sql)}`, 'EXECUTE s', 'DEALLOCATE PREPARE s']),
   indirect((sql) => [
     `SET @sql = ${asString(sql)}`,
@@ -53,6 +52,11 @@ const onTheServer: readonly Way[] = [
     'EXECUTE s',
     'DEALLOCATE PREPARE s',
   ]),
+];
+
+const onTheServer: readonly Way[] = [
+  indirect((sql) => [`CREATE PROCEDURE p() BEGIN ${sql}; END`, 'CALL p()', 'DROP PROCEDURE p']),
+  ...byPrepare,
   indirect((sql) => [
     `CREATE PROCEDURE p() BEGIN SET @sql = ${asString(sql)}; PREPARE s FROM @sql; EXECUTE s; END`,
     'CALL p()',
@@ -75,6 +79,11 @@ export const anyWay: fc.Arbitrary<Way> = weighted(
   [3, fc.constantFrom(...amongOthers)],
   [1, fc.constantFrom(...afterComments)],
   [8, fc.constantFrom(...onTheServer)],
+);
+
+export const mostlyPrepared: fc.Arbitrary<Way> = weighted(
+  [1, anyWay],
+  [2, fc.constantFrom(prepared, ...byPrepare)],
 );
 
 /** MySQL cannot prepare some of these, and a transaction or lock left open would block others. */

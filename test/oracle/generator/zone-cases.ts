@@ -15,7 +15,7 @@ import {
 import { rowSetting, timeZone } from './compound-writes.ts';
 import { inSession } from './shared-tables.ts';
 import { StepList } from './step-list.ts';
-import { anyWay, sent } from './ways.ts';
+import { mostlyPrepared, sent } from './ways.ts';
 import { fill, singleWrite } from './writes.ts';
 
 // All sessions of an application in one time zone that is not the server's. MySQL logs that zone
@@ -102,10 +102,10 @@ const writeStep: fc.Arbitrary<Step> = weighted(
 
 export const zoneCases: fc.Arbitrary<readonly Step[]> = new StepList([
   commonZone,
+  weighted([1, noStep], [3, sent(createEvent, mostlyPrepared)]),
   sent(createTables),
   sent(afterAnotherTable(fill(position))),
   ...repeated(5, inSession(writeStep, sessions)),
-  weighted([1, noStep], [2, sent(createEvent, anyWay)]),
   weighted([2, noStep], [1, sent(timeZone)]),
-  weighted([2, noStep], [1, sent(alterEvent, anyWay)]),
+  weighted([2, noStep], [1, sent(alterEvent, mostlyPrepared)]),
 ]);
