@@ -1,3 +1,5 @@
+import type { Clock } from '../../../base/clock.ts';
+import { scaledDeadline } from '../../../base/deadline.ts';
 import { labelOf } from '../../formats/schema/refused-form.ts';
 import { tieBreaker } from '../../formats/sql/key-change.ts';
 import { completedForm } from '../../server/schema/schema-review.ts';
@@ -7,8 +9,11 @@ import { type Inquiry, objection, type ReviewedStatement } from './reviewed-stat
 /** A new table without these words is part of no refused form. */
 const partsOfForms = /^(?:as|references|spatial|dayname|monthname|fts_doc_id)$/;
 
+/** All commits wait meanwhile. The status names a form that a longer search would have found. */
+const searchMsMax = scaledDeadline(250);
+
 /** Only a client can create a stored program, but dynamic SQL can change tables and views. */
-export function refusedSchemaInquiry({ list, sql, tokens }: ReviewedStatement): Inquiry | null {
+export function refusedSchemaInquiry({ list, sql, tokens }: ReviewedStatement, clock: Clock): Inquiry | null {
   const head = `${list.word(0)} ${list.kind}`;
   const isChange =
     /^(?:(?:alter|create|drop) index|(?:alter|rename) table|(?:alter|create) view)$/.test(head);
@@ -25,7 +30,10 @@ export function refusedSchemaInquiry({ list, sql, tokens }: ReviewedStatement): 
     text: Buffer.from(sql.text, 'latin1'),
   };
   return async (primary) => {
-    const form = await completedForm(statement, primary.ask);
+    const endMs = clock.monotonicMs() + searchMsMax;
+    const form = await completedForm(statement, (query) =>
+      clock.monotonicMs() < endMs ? primary.ask(query) : Promise.reject(new Error('out of time')),
+    );
     if (form === null) return null;
     return objection({ what: labelOf(form.object), reason: form.reason, instead: form.instead });
   };

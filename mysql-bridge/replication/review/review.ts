@@ -135,7 +135,7 @@ export class Review implements IntakeReview {
       evident && (() => Promise.resolve(objection(evident))),
       numberingInquiry(statement, this.#orders),
       optional(unloggedSettingInquiry(statement)),
-      optional(refusedSchemaInquiry(statement)),
+      optional(refusedSchemaInquiry(statement, this.#options.clock)),
       printedTableInquiry(statement, opening),
       eventZoneInquiry(statement),
       this.#limits.inquiry(statement, emptyPasswordInquiry(statement)),
