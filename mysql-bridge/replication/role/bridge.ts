@@ -435,14 +435,11 @@ export class Bridge {
       return { task: task.kind, tookMs: Math.round(clock.monotonicMs() - begunMs) };
     };
     const confirm = task.kind === 'transfer-leadership' ? this.#transfer?.confirm : undefined;
+    const run = (): Promise<void> =>
+      task.kind === 'rebuild' ? this.#rebuild(cancel.signal) : this.#tasks.run(task, cancel.signal);
     // Start the task in a later microtask, so that the remaining effects of this step run first.
     Promise.resolve()
-      .then(() => confirm?.(cancel.signal))
-      .then(() =>
-        task.kind === 'rebuild'
-          ? this.#rebuild(cancel.signal)
-          : this.#tasks.run(task, cancel.signal),
-      )
+      .then(() => confirm?.(cancel.signal).then(run) ?? run())
       .then(
         () => {
           logger.info('role-task-done', ended());
