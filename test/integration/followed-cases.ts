@@ -141,6 +141,29 @@ export const appliedSince8: Sessions = {
     "SET binlog_row_image = 'MINIMAL'",
     "UPDATE j SET doc = JSON_REMOVE(doc, '$.b')",
   ],
+  'corrected updates of rows with the same CRC-32': [
+    'CREATE TABLE k (a VARCHAR(9), b VARCHAR(9), n INT, u INT UNIQUE, v INT AS (n * 2), doc JSON, KEY (v))',
+    "INSERT INTO k (a, b, n, u) VALUES ('1', '23', 5, NULL), ('12', '3', 5, NULL), ('', '', 1, 1), ('', '', 2, 2)",
+    "UPDATE k SET doc = JSON_OBJECT('a', 1, 'pad', REPEAT('x', 200))",
+    "UPDATE k SET n = n + 1 WHERE a <> '1'",
+    "UPDATE k SET n = 5 WHERE a = '12'",
+    "SET binlog_row_value_options = 'PARTIAL_JSON', binlog_row_image = 'MINIMAL'",
+    "UPDATE k SET doc = JSON_SET(doc, '$.a', 5) WHERE a <> '1'",
+  ],
+  'corrected names of days': [
+    'CREATE TABLE d (d DATE PRIMARY KEY, name VARCHAR(20) AS (DAYNAME(d)) STORED)',
+    "SET lc_time_names = 'fr_FR'",
+    'FLUSH LOCAL TABLES d',
+    'DO (SELECT COUNT(*) FROM d)',
+    'SET lc_time_names = DEFAULT',
+    "INSERT INTO d (d) VALUES ('2026-01-01'), ('2026-01-02')",
+  ],
+  'corrected children of a parent that a trigger has changed': [
+    'CREATE TABLE c (id INT PRIMARY KEY, n INT, t INT, FOREIGN KEY (t) REFERENCES t (id) ON UPDATE CASCADE)',
+    'INSERT INTO c VALUES (1, 1, 1)',
+    'CREATE TRIGGER g BEFORE UPDATE ON c FOR EACH ROW BEGIN UPDATE t SET id = 7 WHERE id = 1; INSERT INTO t (id) VALUES (1); END',
+    'UPDATE c SET n = 2',
+  ],
 };
 
 /** Each has a name, a part of the message, and a session. */

@@ -58,9 +58,11 @@ describe('rows with the same CRC-32', () => {
   ])('unique keys of the type %s collide in one update', async (type, one, other) => {
     const result = await run(
       `CREATE TABLE t (k ${type} UNIQUE, n INT)`,
+      'CREATE TABLE u LIKE t',
       `INSERT INTO t VALUES (${one}, 1), (${other}, 2)`,
-      'UPDATE t SET n = n + 1 ORDER BY n DESC',
-      'UPDATE t SET n = IF(n = 2, 3, 2)',
+      'INSERT INTO u SELECT k, 3 - n FROM t',
+      'UPDATE t SET n = n + 1',
+      'UPDATE u SET n = n + 1',
     );
     expect(result).toEqual(atOnce);
   });
