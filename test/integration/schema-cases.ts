@@ -89,6 +89,11 @@ const parentKeys = [
   ...inAnyOrder([parent], [link(), fn(rekey)]),
   [parent, link(), procedure('q', rekey), trigger('CALL q()', 'BEFORE DELETE ON c')],
   [parent, link(), fn('INSERT INTO p VALUES (1, 1) ON DUPLICATE KEY UPDATE id = 2')],
+  [
+    parent,
+    'CREATE TABLE c (p INT, FOREIGN KEY (p) REFERENCES p (id) ON UPDATE SET NULL ON DELETE CASCADE)',
+    fn(rekey),
+  ],
   [parent, link('KEY (p), PRIMARY KEY (n),'), fn(rekey), 'ALTER TABLE c DROP PRIMARY KEY'],
   [parent, link('KEY (p), UNIQUE u (p),'), fn(rekey), 'DROP INDEX u ON c'],
   [parent, link('KEY (p), UNIQUE u (p),'), fn(rekey), 'ALTER TABLE c MODIFY p INT'],

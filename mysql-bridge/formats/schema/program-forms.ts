@@ -86,16 +86,20 @@ function changedParentKey(root: ProgramFacts, catalog: SchemaCatalog): readonly 
   const cascade = (parent: TableName, assigned: readonly string[] = []): readonly KeyChange[] =>
     referencesTo(parent, catalog).flatMap(({ child, key }) => {
       const columns = key.columns.filter((_, at) => assigned.includes(key.parentColumns[at] ?? ''));
-      return key.onUpdate === 'cascade' && columns.length > 0 ? [{ child, columns }] : [];
+      const setsNull = key.onUpdate === 'set null';
+      // A NULL can be inferred, unless the row may as well have been deleted.
+      const isOpen = !setsNull || key.onDelete === 'cascade';
+      const changes = (setsNull || key.onUpdate === 'cascade') && columns.length > 0;
+      return changes ? [{ child, columns, isOpen }] : [];
     });
   // A function that the program calls has this form itself.
   const writes = effectsOf(root.uses, catalog, ({ verb }) => verb !== 'read');
   const keyless = reachable(
     writes.flatMap((use) => (use.verb === 'update' ? cascade(use, use.columns) : [])),
-    (one) => `${labelOf(one.child)} ${one.columns}`,
+    (one) => `${labelOf(one.child)} ${one.columns} ${one.isOpen}`,
     (one) => cascade(one.child, one.columns),
   )
-    .map((one) => one.child)
+    .flatMap((one) => (one.isOpen ? [one.child] : []))
     .find((one) => isKeyless(one) && isSameTable(one, firing?.table ?? one, catalog.settings));
   if (keyless === undefined) return [];
   const reason = `it changes a key that cascades to ${labelOf(keyless)}, which has no key, so the log does not say which of its rows have changed`;
@@ -108,6 +112,7 @@ function changedParentKey(root: ProgramFacts, catalog: SchemaCatalog): readonly 
 interface KeyChange {
   readonly child: TableFacts;
   readonly columns: readonly string[];
+  readonly isOpen: boolean;
 }
 
 /** These uses, and those of the procedures, functions, triggers and views that they lead to. */
