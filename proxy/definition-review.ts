@@ -9,7 +9,7 @@ export async function reviewDefinitions(
   question: NodeQuestion,
 ): Promise<ProxyClientError | null> {
   if ('numbering' in question) {
-    const isOrdered = options.isOrdered?.(question) ?? question.numbering.hasKey;
+    const isOrdered = options.isOrdered?.(question) ?? true;
     return isOrdered ? null : { code: 'PROXY_NOT_REPLICATED', detail: 'the order is unknown' };
   }
   try {
