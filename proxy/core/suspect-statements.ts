@@ -38,7 +38,7 @@ export class SuspectStatements {
     this.#writers = new Set(writing.map(({ digest }) => digest));
   }
 
-  /** Whether the statement is cleared if it completes. A rejected one may do so with other values. */
+  /** Whether it is cleared if it completes. A rejected one may do so with other values. */
   has(digest: string): boolean {
     const suspect = this.#suspects.get(digest);
     return suspect !== undefined && !(suspect.isRefused && suspect.rejection !== undefined);

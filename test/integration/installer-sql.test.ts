@@ -100,6 +100,8 @@ test.for([
   `SET sql_mode = 'ANSI'; CREATE TABLE t (y INT, "ID" INT AUTO_INCREMENT, KEY (y, id)) ENGINE=MyISAM`,
   `PREPARE s FROM 'CREATE TABLE t ${grouped} ENGINE=MyISAM'`,
   `SET sql_mode = '', @s = 'CREATE TABLE t ${grouped} ENGINE=MyISAM'; PREPARE s FROM @s`,
+  `SET sql_mode = '', @e = 'MyISAM'; SET @s = CONCAT('CREATE TABLE t ${grouped} ENGINE=', @e);
+   PREPARE s FROM @s; EXECUTE s`,
   `CREATE PROCEDURE p() BEGIN DO 0; CREATE TABLE t ${grouped} ENGINE=MyISAM; END`,
   `DO '${'x'.repeat(500_000)}'; CREATE TABLE t ${grouped} ENGINE=MyISAM`,
   'ALTER TABLE t ADD id INT AUTO_INCREMENT, ADD PRIMARY KEY (y, id), ENGINE=MyISAM',
@@ -113,7 +115,7 @@ test.for([
 test.for([
   `SET default_storage_engine = MyISAM; CREATE TABLE t ${grouped}`,
   `SET sql_mode = '', @e = 'MyISAM'; SET @s = CONCAT('CREATE TABLE t ${grouped} ENGINE=', @e);
-   PREPARE s FROM @s; EXECUTE s`,
+   CREATE PROCEDURE p() BEGIN PREPARE s FROM @s; EXECUTE s; END; CALL p()`,
   `CREATE TABLE t (y INT, id INT, PRIMARY KEY (y, id)) ENGINE=MyISAM;
    ALTER TABLE t MODIFY id INT AUTO_INCREMENT, ENGINE=MyISAM`,
 ])('where the proxy cannot see such a key, InnoDB refuses it: %#', async (sql) => {

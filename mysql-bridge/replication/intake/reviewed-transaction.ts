@@ -33,7 +33,7 @@ export class ReviewedTransaction {
       });
   }
 
-  /** Takes a payload of the transaction. Returns the one to propose, or null while there is none. */
+  /** Returns the payload to propose in place of this one, or null while there is none. */
   released(encoded: Uint8Array): Uint8Array | null {
     const verdict = this.#verdict;
     if (typeof verdict === 'string') return null;

@@ -13,7 +13,10 @@ const partsOfForms = /^(?:as|references|spatial|dayname|monthname|fts_doc_id)$/;
 const searchMsMax = scaledDeadline(250);
 
 /** Only a client can create a stored program, but dynamic SQL can change tables and views. */
-export function refusedSchemaInquiry({ list, sql, tokens }: ReviewedStatement, clock: Clock): Inquiry | null {
+export function refusedSchemaInquiry(
+  { list, sql, tokens }: ReviewedStatement,
+  clock: Clock,
+): Inquiry | null {
   const head = `${list.word(0)} ${list.kind}`;
   const isChange =
     /^(?:(?:alter|create|drop) index|(?:alter|rename) table|(?:alter|create) view)$/.test(head);

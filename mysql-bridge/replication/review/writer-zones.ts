@@ -33,7 +33,7 @@ export class WriterZoneMemory {
       this.#tables.delete({ schema, name: table });
   }
 
-  /** The zone for a transaction; null if it needs none, and undefined if the primary must be asked. */
+  /** Null if the transaction needs no zone, and undefined if the primary must be asked. */
   known(tables: Iterable<TableName>, connectionId: number): string | null | undefined {
     let zone: string | null = null;
     for (const table of tables) {

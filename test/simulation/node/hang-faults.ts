@@ -56,5 +56,9 @@ export const passingHangKinds: readonly string[] = Object.keys(passing);
 export const primaryHangKinds: readonly string[] = Object.keys(ofPrimary);
 
 export function strikeHang(kind: string, context: HangFaultContext): boolean {
-  return strikeOf({ ...passing, ...ofPrimary, ...rejections, ...aimedFaults, ...reviewFaults }, kind, context);
+  return strikeOf(
+    { ...passing, ...ofPrimary, ...rejections, ...aimedFaults, ...reviewFaults },
+    kind,
+    context,
+  );
 }
