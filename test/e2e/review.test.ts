@@ -18,7 +18,7 @@ import {
 // rejected one costs a single failover. `test/integration/review.test.ts` has all the statements.
 
 /** Between the ports of the cluster in replay.test.ts. */
-const basePort = basePortOf('replay') + 20;
+const basePort = basePortOf('replay-statements') + 20;
 const rebuilds = /server-condemned|reseed-wanted/;
 const addId = 'ALTER TABLE shop.people ADD id INT AUTO_INCREMENT PRIMARY KEY';
 const keyless = [

@@ -19,7 +19,10 @@ import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('unverified'), isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('row-repair') + 20,
+    isPatient: true,
+  });
   await run(
     'CREATE DATABASE shop',
     'CREATE TABLE shop.people (id INT PRIMARY KEY, name VARCHAR(9))',

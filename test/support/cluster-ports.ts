@@ -72,7 +72,6 @@ const users = [
   'cutover',
   'last-copy',
   'full-disks',
-  'unverified',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];
