@@ -125,6 +125,8 @@ export const logEvents = {
       "MySQL has GTIDs that this node's log does not have yet. The node asks the leader whether they are errant.",
     'event-left-off':
       'The scheduled event `name` does not run on this new primary; `reason` says why. Enable it with `ALTER EVENT` if it should run.',
+    'events-wait':
+      "The clock of this new primary is behind the former primary's last commit. Its scheduled events wait for `seconds`, so that no run is repeated.",
     'events-not-kept':
       'The primary could not resume scheduled events or record their status. It retries every second.',
     'flow-control-started':

@@ -19,6 +19,7 @@ const eventsSql = `
   SELECT EVENT_SCHEMA AS event_schema, EVENT_NAME AS event_name, STATUS AS status,
     UNIX_TIMESTAMP(LAST_ALTERED) AS altered, UNIX_TIMESTAMP(CREATED) AS created,
     UNIX_TIMESTAMP(CONVERT_TZ(EXECUTE_AT, TIME_ZONE, '+00:00')) AS due, DEFINER AS definer,
+    UNIX_TIMESTAMP(CONVERT_TZ(STARTS, TIME_ZONE, '+00:00')) AS starts,
     CHARACTER_SET_CLIENT AS client_character_set, COLLATION_CONNECTION AS connection_collation
   FROM information_schema.EVENTS`;
 
@@ -48,6 +49,7 @@ export class EventCatalog {
       ...recordOf(row),
       createdMs: millisecondsOf(row, 'created'),
       dueMs: row['due'] === null ? null : millisecondsOf(row, 'due'),
+      startsMs: row['starts'] === null ? null : millisecondsOf(row, 'starts'),
       definer: textOf(row, 'definer'),
       clientCharacterSet: textOf(row, 'client_character_set'),
       connectionCollation: textOf(row, 'connection_collation'),

@@ -17,10 +17,12 @@ import { EventCatalog } from './event-catalog.ts';
 import { type EventStatement, type EventStatus, readEventStatement } from './event-statement.ts';
 import {
   type EventHistory,
+  type EventTimes,
   formerStatus,
   type RecordedEvent,
   type ScheduledEvent,
   statementsNeededSince,
+  wouldRepeatRun,
 } from './former-status.ts';
 import { readBackwards } from './log-tail.ts';
 
@@ -38,6 +40,8 @@ export interface EventManagerParts extends CheckReporting {
  * background.
  */
 const resumeDeadlineMs = scaledDeadline(5000);
+/** If the events must wait longer for this node's clock, the clients do not wait with them. */
+const clockWaitMsMax = 1000;
 
 const reasons = {
   unknown: 'it is not known whether it was enabled on the former primary',
@@ -54,6 +58,8 @@ export class EventManager {
   #lastIndex: LogIndex = logIndex(0);
   /** The status of events that the server refused to alter, by `keyOf`, for the next primary. */
   readonly #owed = new Map<string, EventStatus>();
+  #lastCommitMs: number | null = null;
+  #hasWarned = false;
   #isResumed = false;
   #isStopped = false;
   /** The last attempt has found no event, and left no record. */
@@ -116,10 +122,26 @@ export class EventManager {
   async #resume(): Promise<void> {
     const events = await this.#catalog.events();
     if (events.length > 0) {
-      const history = await this.#history(events);
+      if (!(await this.#awaitClock(events))) return;
+      const history = await this.#history(events, await this.#times());
       for (const event of events) await this.#resumeOne(event, history);
     }
     this.#isResumed = true;
+  }
+
+  /** Waits until no run can repeat. Returns false if that takes too long for the clients. */
+  async #awaitClock(events: readonly ScheduledEvent[]): Promise<boolean> {
+    const times = await this.#times();
+    if (!events.some((event) => wouldRepeatRun(event, times))) return true;
+    const waitMs = 1000 * (Math.floor((times.lastCommitMs ?? 0) / 1000) + 1) - times.nowMs;
+    if (waitMs <= clockWaitMsMax) {
+      await this.#parts.clock.delay(waitMs);
+      return this.#awaitClock(events);
+    }
+    if (!this.#hasWarned)
+      this.#parts.logger.warn('events-wait', { seconds: Math.ceil(waitMs / 1000) });
+    this.#hasWarned = true;
+    return false;
   }
 
   async #resumeOne(event: ScheduledEvent, history: EventHistory): Promise<void> {
@@ -143,13 +165,17 @@ export class EventManager {
     }
   }
 
-  async #history(events: readonly ScheduledEvent[]): Promise<EventHistory> {
+  async #times(): Promise<EventTimes> {
     const { log, clock } = this.#parts;
-    const newest = await readBackwards(log, this.#lastIndex).next();
+    this.#lastCommitMs ??=
+      (await readBackwards(log, this.#lastIndex).next()).value?.commitMs ?? null;
+    return { lastCommitMs: this.#lastCommitMs, nowMs: clock.wallMs() };
+  }
+
+  async #history(events: readonly ScheduledEvent[], times: EventTimes): Promise<EventHistory> {
     const known = {
+      ...times,
       recorded: await this.#catalog.records(),
-      lastCommitMs: newest.value?.commitMs ?? null,
-      nowMs: clock.wallMs(),
       ignoresSchemaCase: await this.#catalog.ignoresSchemaCase(),
     };
     const sinceMs = statementsNeededSince(events, known);

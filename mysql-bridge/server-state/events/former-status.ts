@@ -12,6 +12,8 @@ export interface ScheduledEvent extends RecordedEvent {
   readonly createdMs: number;
   /** When a one-time event is due; null for a recurring event. */
   readonly dueMs: number | null;
+  /** When a recurring event is first due; null for a one-time event. */
+  readonly startsMs: number | null;
   /** `user@host`, without quotes. */
   readonly definer: string;
   readonly clientCharacterSet: string;
@@ -29,6 +31,8 @@ export interface EventHistory {
   /** Whether `lower_case_table_names` is set. */
   readonly ignoresSchemaCase: boolean;
 }
+
+export type EventTimes = Pick<EventHistory, 'lastCommitMs' | 'nowMs'>;
 
 /**
  * `unknown`: neither the record nor the log tells the status. `overdue`: a one-time event that the
@@ -48,6 +52,22 @@ export function formerStatus(event: ScheduledEvent, history: EventHistory): Form
   if (status !== 'ENABLED' || !mayHaveRun(event, history)) return status;
   // The scheduler disables a one-time event after its run, and logs no statement for that.
   return currentRecord(event, history)?.status === 'DISABLED' ? 'DISABLED' : 'overdue';
+}
+
+/**
+ * Whether the former primary may have done a run of this recurring event that is still to come by
+ * this node's clock. MySQL chooses the first run after the current second, or the very first run
+ * within it. A run that changed anything has left a transaction at or after its time. Pure.
+ */
+export function wouldRepeatRun(
+  { startsMs, status }: ScheduledEvent,
+  { lastCommitMs, nowMs }: EventTimes,
+): boolean {
+  if (startsMs === null || lastCommitMs === null || status !== 'REPLICA_SIDE_DISABLED')
+    return false;
+  const secondMs = nowMs - (nowMs % 1000);
+  const nextRunMs = startsMs >= secondMs ? startsMs : secondMs + 1000;
+  return nextRunMs <= lastCommitMs;
 }
 
 /** From what time on the log's statements are needed for these events; null when none are. Pure. */

@@ -9,6 +9,7 @@ import {
   type RecordedEvent,
   type ScheduledEvent,
   statementsNeededSince,
+  wouldRepeatRun,
 } from '../../../../mysql-bridge/server-state/events/former-status.ts';
 
 const event: ScheduledEvent = {
@@ -18,6 +19,7 @@ const event: ScheduledEvent = {
   createdMs: 100_000,
   lastAlteredMs: 200_000,
   dueMs: null,
+  startsMs: 100_000,
   definer: 'shop@%',
   clientCharacterSet: 'utf8mb4',
   connectionCollation: 'utf8mb4_bin',
@@ -101,4 +103,17 @@ test('the log is read only as far back as a record may be missing or out of date
   expect(since({ recorded: [record('ENABLED')], lastCommitMs: 205_000 })).toBe(190_000);
   expect(since({ recorded: [record('ENABLED', { lastAlteredMs: 1000 })] })).toBe(190_000);
   expect(since({})).toBe(event.createdMs);
+});
+
+test.each([
+  ['the clock is ahead of the last commit', {}, 300_600, false],
+  ['both are in one second', {}, 300_100, false],
+  ['the clock is behind', {}, 299_900, true],
+  ['the first run was in this second', { startsMs: 300_000 }, 300_600, true],
+  ['that second is over', { startsMs: 300_000 }, 301_000, false],
+  ['the first run is after the last commit', { startsMs: 301_000 }, 200_000, false],
+  ['the event runs once', { startsMs: null, dueMs: 250_000 }, 200_000, false],
+  ['this server has disabled it', { status: 'DISABLED' }, 200_000, false],
+] as const)('a recurring event waits only if a run could repeat: %s', (_, parts, nowMs, waits) => {
+  expect(wouldRepeatRun({ ...event, ...parts }, { lastCommitMs: 300_500, nowMs })).toBe(waits);
 });
