@@ -58,10 +58,33 @@ function findCall(
 ): number | null {
   for (let at = from; at < to; at += 1) {
     const isCall = names.includes(statement.word(at)) && statement.mark(at + 1) === '(';
-    const isName = /^(?:exists|index|key|on|references|table|unique)$/.test(statement.word(at - 1));
+    const isName =
+      /^(?:exists|index|insert|into|key|on|references|table|unique)$/.test(
+        statement.word(at - 1),
+      ) || statement.mark(at - 1) === '.';
     if (isCall && !isName) return at;
   }
   return null;
+}
+
+/** Names a call of one of these functions in this range, or a system variable; null if none. */
+function findValue(
+  statement: TokenList,
+  names: readonly string[],
+  range: { readonly from: number; readonly to: number },
+): string | null {
+  const call = findCall(statement, names, range);
+  if (call !== null) return `${statement.word(call).toUpperCase()}()`;
+  const readsSetting = statement.tokens
+    .slice(range.from, range.to)
+    .some((_, at) => [0, 1].every((next) => statement.mark(range.from + at + next) === '@'));
+  return readsSetting ? 'a system variable' : null;
+}
+
+/** Names a value that differs between servers which run this text without MySQL's own binlog. */
+export function changingValueIn(statement: TokenList): string | null {
+  const names = [...changingFunctions, 'rand', 'last_insert_id', 'version', 'load_file'];
+  return findValue(statement, names, { from: 0, to: statement.tokens.length });
 }
 
 /** CREATE TABLE … SELECT is replicated as rows, so its query may have anything. */
@@ -149,12 +172,8 @@ export function scheduleOf(statement: TokenList): { from: number; to: number } |
 function scheduleObjection(statement: TokenList): Objection | null {
   const schedule = scheduleOf(statement);
   if (schedule === null) return null;
-  const call = findCall(statement, changingFunctions, schedule);
-  const readsSetting = statement.tokens
-    .slice(schedule.from, schedule.to)
-    .some((_, at) => [0, 1].every((next) => statement.mark(schedule.from + at + next) === '@'));
-  if (call === null && !readsSetting) return null;
-  const value = call === null ? 'a system variable' : `${statement.word(call).toUpperCase()}()`;
+  const value = findValue(statement, changingFunctions, schedule);
+  if (value === null) return null;
   return {
     what: `${value} in the schedule of an event`,
     reason: 'its value is another one on each node',

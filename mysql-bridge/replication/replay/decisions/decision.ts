@@ -2,7 +2,9 @@ import { z } from 'zod';
 import { OperationalError } from '../../../../base/errors.ts';
 import { formatGtid, type Gtid } from '../../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../../formats/binlog/gtid-set.ts';
-import { SqlLexer } from '../../../formats/sql/sql-lexer.ts';
+import { SqlLexer, tokensOf } from '../../../formats/sql/sql-lexer.ts';
+import { TokenList } from '../../../formats/sql/token-list.ts';
+import { changingValueIn } from '../../../formats/sql/unrepeatable-ddl.ts';
 import { decisionUuid } from '../../ledger/decision-uuid.ts';
 
 /** What an operator has decided that appliers run in place of one transaction of the log. */
@@ -63,8 +65,11 @@ export function parseDecision(gtidText: string, sql: string | null): ReplayDecis
     throw badDecision(`the replacement is longer than ${replacementBytesMax / 1024} KiB`);
   const parts = statementsOf(sql);
   if (parts.length === 0) throw badDecision('the replacement is empty: use --skip for that');
-  if (parts.every(({ verb }) => rowVerbs.includes(verb)))
-    return { gtid, statements: parts.map(({ text }) => text) };
+  if (parts.every(({ verb }) => rowVerbs.includes(verb))) {
+    const value = changingValueIn(new TokenList(tokensOf(Buffer.from(sql).toString('latin1'))));
+    if (value === null) return { gtid, statements: parts.map(({ text }) => text) };
+    throw badDecision(`each node would get another value from ${value}: write the value itself`);
+  }
   // The body of a stored program has semicolons of its own.
   const isOne = parts.length === 1 || parts.at(-1)?.verb === 'end';
   if (isOne && definitionVerbs.includes(parts[0]?.verb ?? ''))

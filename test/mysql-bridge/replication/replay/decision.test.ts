@@ -24,6 +24,12 @@ test('statements that change rows are split at their own semicolons only', () =>
   expect(changesOnlyRows(decision)).toBe(true);
 });
 
+test('a table or a string that looks like a random function is accepted', () => {
+  const sql = "INSERT INTO a.user (uuid, b) VALUES ('RAND()', '@@x 😀')";
+
+  expect(parseDecision(gtid, `${sql};`).statements).toEqual([sql]);
+});
+
 test('a stored program stays one statement', () => {
   const sql = 'CREATE PROCEDURE a.p() BEGIN DELETE FROM b; DELETE FROM c; END';
 
@@ -41,6 +47,9 @@ test.each([
   [gtid, 'DELETE FROM a.b; COMMIT', 'leave out USE'],
   [gtid, 'DROP TABLE a.b; DROP TABLE a.c', 'one DDL'],
   [gtid, 'SET GLOBAL read_only = OFF', 'one DDL'],
+  [gtid, 'DELETE FROM a.b; INSERT INTO a.b VALUES (uuid())', 'another value from UUID()'],
+  [gtid, 'DELETE FROM a.b ORDER BY RAND() LIMIT 1', 'another value from RAND()'],
+  [gtid, 'UPDATE a.b SET c = @@server_id', 'another value from a system variable'],
   [gtid, 'DELETE FROM a.b;'.repeat(5000), 'longer than 64 KiB'],
 ])('a bad decision is refused (%#)', (text, sql, message) => {
   expect(() => parseDecision(text, sql)).toThrow(message);
