@@ -225,6 +225,27 @@ test('the proxy does not sort with a larger buffer than a replica has', async ()
   expect(await numberedWith('16777216')).toEqual(await numberedWith('DEFAULT'));
 });
 
+test.for([
+  'SELECT ROW_COUNT()',
+  'GET DIAGNOSTICS @rows = ROW_COUNT',
+  'SELECT @@warning_count',
+  'SHOW COUNT(*) WARNINGS',
+])("a question that would describe the proxy's statement is refused: %s", async (question) => {
+  await using session = await proxy.connect({ multipleStatements: true });
+  const withWarning = 'ALTER TABLE t ADD n INT(5) AUTO_INCREMENT PRIMARY KEY';
+  const fill = () => session.query(`DROP TABLE IF EXISTS app.t; USE app; ${keyless.join(';')}`);
+
+  await fill();
+  await session.query(withWarning);
+  await expect(session.query(question)).rejects.toThrow('PROXY_STATEMENT_REFUSED');
+  expect((await session.query('SHOW WARNINGS'))[0]).toMatchObject([{ Code: 1681 }]);
+  await session.query('CREATE OR REPLACE VIEW v AS SELECT ROW_COUNT()');
+  await session.query(question);
+
+  await fill();
+  await expect(session.query(`${withWarning}; ${question}`)).rejects.toThrow('previous statement');
+});
+
 /** MySQL sends an empty report of session state with whatever ends a transaction. */
 function withoutStateReport(result: QueryResult): unknown {
   if (Array.isArray(result)) return result.map((one) => withoutStateReport(one as QueryResult));

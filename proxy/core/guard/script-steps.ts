@@ -70,6 +70,12 @@ export function* answerOf(script: Script | null): ScriptSteps<OwnAnswer> {
   return last === null || typeof last === 'string' ? yield last : last;
 }
 
+/** Answers the client without sending anything to the server. */
+export function* answering(answer: OwnAnswer): Script {
+  yield* [];
+  return answer;
+}
+
 export function refusedAnswer({ code, text }: Refusal): OwnAnswer {
   return errorAnswer({
     number:

@@ -1,7 +1,8 @@
-import { concatBytes } from '../../../base/bytes.ts';
+import { concatBytes, latin1 } from '../../../base/bytes.ts';
 import { ServerStatus, wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
-import { payloadsOf, type Script } from '../own-statements.ts';
-import { answerOf, lastStatus, lastStatusOffset, withCommand } from './script-steps.ts';
+import { type OwnAnswer, payloadsOf, type Script } from '../own-statements.ts';
+import { misledQuestion } from './kept-warnings.ts';
+import { answering, answerOf, lastStatus, lastStatusOffset, withCommand } from './script-steps.ts';
 import { type CommandPart, type CommandText, sentText } from './sent-statement.ts';
 import type { Statement } from './statement.ts';
 
@@ -12,6 +13,9 @@ const sequenceOffset = 3;
 
 /** Starts the script for one execution of a statement, if it needs one. */
 export type Plan = (inTransaction: boolean) => Script | null;
+
+/** `shown` are the warnings of the previous piece, if a statement of its script has cleared them. */
+type Piece = (inTransaction: boolean, shown: OwnAnswer | undefined) => Script | null;
 
 export interface PlannedPart extends CommandPart {
   readonly plan: Plan;
@@ -29,12 +33,16 @@ export function setsUpAccounts(statement: Statement): boolean {
 
 /** Each of these statements runs with its script, and those between them run together. */
 export function seriesPlan(command: CommandText, parts: readonly PlannedPart[]): Plan {
-  const between = (start: number, end?: number): readonly Plan[] => {
+  const between = (start: number, end?: number): readonly Piece[] => {
     const sql = sentText(command, start, end);
-    return /^[\s;]*$/.test(sql) ? [] : [() => withCommand(null, sql)];
+    const piece: Piece = (_, shown) => {
+      const refusal = shown && misledQuestion(latin1(sql), shown);
+      return refusal ? answering(refusal) : withCommand(null, sql);
+    };
+    return /^[\s;]*$/.test(sql) ? [] : [piece];
   };
   const after = (part?: CommandPart): number => (part ? (part.end ?? command.sql.length) + 1 : 0);
-  const plans = parts.flatMap(({ plan, start, end }, at): readonly Plan[] => [
+  const plans = parts.flatMap(({ plan, start, end }, at): readonly Piece[] => [
     ...between(after(parts[at - 1]), Math.max(0, start - 1)),
     (inTransaction) => withCommand(plan(inTransaction), sentText(command, start, end)),
   ]);
@@ -43,13 +51,15 @@ export function seriesPlan(command: CommandText, parts: readonly PlannedPart[]):
 }
 
 /** Answers as MySQL does: with the result of each statement, up to the first error. */
-function* seriesScript(plans: readonly Plan[], wasInTransaction: boolean): Script {
+function* seriesScript(plans: readonly Piece[], wasInTransaction: boolean): Script {
   // A client that has not allowed several statements in one command must get the syntax error.
   if ((yield 'DO 0; DO 0').error !== null) return null;
   const responses: Uint8Array[] = [];
   let inTransaction = wasInTransaction;
+  let shown: OwnAnswer | undefined;
   for (const plan of plans) {
-    const answer = yield* answerOf(plan(inTransaction));
+    const answer: OwnAnswer = yield* answerOf(plan(inTransaction, shown));
+    shown = answer.warnings;
     const response = new Uint8Array(answer.bytes);
     responses.push(response);
     if (answer.error !== null || responses.length === plans.length)
