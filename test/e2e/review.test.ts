@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
+import { testInstallation } from '../support/mysql-server.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import {
   commitAndLosePrimary,
@@ -17,7 +18,7 @@ import {
 // What the leader's review means for a cluster: a completed statement survives the primary, and a
 // rejected one costs a single failover. `test/integration/review.test.ts` has all the statements.
 
-/** Between the ports of the cluster in replay.test.ts. */
+/** Between the ports of the cluster in replay-statements.test.ts. */
 const basePort = basePortOf('replay-statements') + 20;
 const rebuilds = /server-condemned|reseed-wanted/;
 const addId = 'ALTER TABLE shop.people ADD id INT AUTO_INCREMENT PRIMARY KEY';
@@ -91,6 +92,8 @@ test('the same statement passes when it is sent by itself', async () => {
   expect(rejections()).toBe(2);
 });
 
+const isMysql8 = (await testInstallation()).version.startsWith('8.');
+const createEvent = "CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DO 0";
 const incomplete = [
   'USE shop',
   "SET time_zone = '+09:00'",
@@ -99,8 +102,8 @@ const incomplete = [
   'INSERT INTO steps VALUES (7)',
   "INSERT INTO visits VALUES (1, '2027-01-02 05:00')",
   'COMMIT',
-  `PREPARE s FROM "CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DO 0"`,
-  'EXECUTE s',
+  // MySQL 8 cannot prepare this statement.
+  ...(isMysql8 ? [createEvent] : [`PREPARE s FROM "${createEvent}"`, 'EXECUTE s']),
   'CREATE TABLE rates (rate FLOAT DEFAULT 1.2345678) SELECT 1 AS id',
   'CREATE TEMPORARY TABLE model (name VARCHAR(9)) CHARSET latin1',
   "PREPARE s FROM 'CREATE TABLE copied LIKE model'",

@@ -311,7 +311,9 @@ describe('a CREATE TABLE that MySQL prints for the binlog', () => {
 test('a prepared event keeps the time zone of its session', async () => {
   const schedule = "SELECT CONCAT(TIME_ZONE, ' ', STARTS) FROM information_schema.EVENTS";
   const every = (day: number) => `EVENT e ON SCHEDULE EVERY 1 DAY STARTS '2037-01-0${day}'`;
-  await run("SET time_zone = '+09:00'", prepared(`CREATE ${every(1)} DO DO 0`));
+  const creating = run("SET time_zone = '+09:00'", prepared(`CREATE ${every(1)} DO DO 0`));
+  if (isMysql8) return expect(creating).rejects.toThrow('not supported in the prepared');
+  await creating;
   expect(await onBoth(schedule)).toBe('+09:00 2037-01-01 00:00:00');
   await using other = await session();
   await other.query("SET time_zone = '-03:30'");
