@@ -38,6 +38,8 @@ const phpMyAdmin = [
   "INSERT INTO dump (v) VALUES ('c')",
 ];
 const keyless = 'CREATE TABLE t (v INT); INSERT INTO t VALUES (3), (1), (2)';
+/** After a delete, the node no longer knows the order of the rows on other servers. */
+const disorder = 'INSERT INTO t (v) VALUES (0); DELETE FROM t WHERE v = 0';
 const invisiblyKeyed = [
   'SET sql_generate_invisible_primary_key = ON',
   keyless,
@@ -67,8 +69,13 @@ const rows: readonly Row[] = [
   // Keys.
   ...numbering.map(([name, sql]) => ({
     name: `rows without a key are numbered in their sort order: ${name}`,
-    sql: [keyless, ...sql, 'SELECT id, v FROM t ORDER BY id'],
+    sql: [keyless, disorder, ...sql, 'SELECT id, v FROM t ORDER BY id'],
     gives: sorted,
+  })),
+  ...numbering.map(([name, sql]) => ({
+    name: `rows that one session has inserted keep their order: ${name}`,
+    sql: [keyless, ...sql, 'SELECT v FROM t ORDER BY id'],
+    gives: [[3], [1], [2]],
   })),
   {
     name: 'the rows of a table of many pages are numbered in their sort order',
@@ -76,6 +83,7 @@ const rows: readonly Row[] = [
       'CREATE TABLE t (v INT, note CHAR(200))',
       `INSERT INTO t WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 70)
        SELECT 70 * (a.i - 1) + b.i, '' FROM n AS a, n AS b`,
+      disorder,
       addId,
       'SELECT COUNT(*), COUNT(NULLIF(id, v)) FROM t',
     ],

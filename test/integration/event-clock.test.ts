@@ -26,7 +26,9 @@ afterAll(() => pair.close());
 
 test("recurring events wait until the clock has passed the former primary's last commit", async () => {
   await pair.run([...inEmptySchema, 'CREATE EVENT bill ON SCHEDULE EVERY 1 DAY DO DO 0']);
-  await pair.onReplica.query('SET GLOBAL read_only = OFF');
+  await pair.onReplica.query(
+    'SET GLOBAL read_only = OFF, GLOBAL rpl_semi_sync_source_enabled = OFF',
+  );
   const path = String(await scalar(pair.onReplica, 'SELECT @@socket'));
   const clock = new ShiftedClock();
   const warnings: string[] = [];
