@@ -219,7 +219,7 @@ test('replicas that a statement left different are reseeded one at a time, altho
     await writeHidden(cluster.node(status.node), status, ['UPDATE shop.votes SET vote = 2']);
 
   await app.query('ALTER TABLE shop.votes MODIFY vote BIGINT');
-  // MySQL logs only one of the two privileges.
+  // MySQL logs only one of the two privileges, and the leader adds the other.
   await administrator.query('GRANT SELECT, SELECT (vote) ON shop.votes TO anna');
 
   const { problems } = await eventually(
@@ -253,13 +253,19 @@ test('replicas that cannot apply a statement are reseeded, and a backup is resto
   const admin = ['--admin', String(cluster.nodes[0]?.adminPort)];
   await mustSucceed(['backup', backupDirectory, ...admin]);
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  const barriers = timesLogged('replay-forbidden');
+  const replicas = (await verified()).filter(({ mysql }) => mysql.role === 'replica');
+  // To the nodes, this looks as if MySQL had logged a statement that no replica accepts.
+  for (const { node } of replicas) {
+    await using root = await connectRoot(cluster.node(node));
+    await root.query('SET GLOBAL log_bin_trust_function_creators = OFF');
+  }
 
-  // MySQL logs both values as question marks, which a replica refuses as duplicates.
-  await app.query(
-    "CREATE FUNCTION shop.thumb() RETURNS ENUM('👍', '👎') CHARSET utf8mb4 DETERMINISTIC RETURN 2",
-  );
+  await app.query('CREATE FUNCTION shop.thumb() RETURNS INT RETURN 2');
 
+  for (const replica of replicas) await replaced(replica);
   await verified();
+  expect(timesLogged('replay-forbidden')).toBeGreaterThan(barriers);
   const read =
     "SELECT ROUTINE_NAME AS v FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'shop'";
   expect(await onEach(read)).toEqual(cluster.nodes.map(() => [{ v: 'thumb' }]));
@@ -356,15 +362,12 @@ test('a full check clears a backlog of statements', async () => {
   const backlog = async (): Promise<readonly unknown[]> =>
     (await reached()).map(({ verification }) => verification?.unverifiedStatements);
   await eventually(async () => (await backlog()).join() === '5,5,5' || null, 'statements wait');
-  const rounds = (): number =>
-    JSON.stringify(cluster.nodes.map(({ id }) => cluster.logOf(id))).split('statements-verified')
-      .length;
-  const before = rounds();
+  const before = timesLogged('statements-verified');
 
   expect(await check()).toMatchObject({ status: 0 });
 
   expect(await backlog()).toEqual([0, 0, 0]);
-  expect(rounds()).toBe(before);
+  expect(timesLogged('statements-verified')).toBe(before);
 });
 
 test('a stuck replica holds up no other, and leads before one that is known to differ', async () => {
@@ -460,6 +463,10 @@ function verified(): Promise<readonly NodeStatus[]> {
 
 async function reached(): Promise<readonly NodeStatus[]> {
   return reachedOf(await cluster.status());
+}
+
+function timesLogged(event: string): number {
+  return JSON.stringify(cluster.nodes.map(({ id }) => cluster.logOf(id))).split(event).length - 1;
 }
 
 function serverPids(statuses: readonly NodeStatus[]): readonly (number | null)[] {

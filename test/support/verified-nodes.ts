@@ -7,7 +7,9 @@ import { connectRoot } from './root-connection.ts';
 export async function untilVerified(cluster: BinraftCluster): Promise<readonly NodeStatus[]> {
   return await eventually(async () => {
     const statuses = await cluster.settled();
-    return statuses.every(isVerified) ? statuses : null;
+    const open = statuses.find((status) => !isVerified(status));
+    if (open === undefined) return statuses;
+    throw new Error(`${open.node}: ${JSON.stringify([open.verification, open.mysql.repair])}`);
   }, 'all statements are verified');
 }
 
