@@ -40,6 +40,14 @@ export type ScriptStep = string | null | ScriptQuestion;
  */
 export type Script = Generator<ScriptStep, string | OwnAnswer | null, OwnAnswer>;
 
+/** Runs the second script if the first one lets the client's command go on. */
+export function inSequence(first: Script | null, second: Script | null): Script | null {
+  if (first === null || second === null) return first ?? second;
+  return (function* (): Script {
+    return (yield* first) ?? (yield* second);
+  })();
+}
+
 /** A COM_QUERY for a session with these capabilities. `sql` has one character for each byte. */
 export function queryPacket(sql: string, capabilities: number): Uint8Array {
   const hasAttributes = (capabilities & Capability.queryAttributes) !== 0;

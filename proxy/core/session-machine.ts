@@ -10,6 +10,7 @@ import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-mac
 import type { SessionFacts } from './login/session-facts.ts';
 import { sessionRecordOf } from './move/session-record.ts';
 import { OwnCommands } from './own-commands.ts';
+import { inSequence } from './own-statements.ts';
 import { learnFacts, reportListenerFor } from './report-listener.ts';
 import { ServerHalf } from './server-half.ts';
 import { SessionCommands } from './session-commands.ts';
@@ -212,7 +213,7 @@ export class SessionMachine {
       return;
     }
     const mayEndSilently = !this.inTransaction;
-    const bytes = this.#response().follow(received);
+    const bytes = this.#response().follow(received, this.#own.isRunning);
     const isAsked = this.#phase === 'turn';
     if (bytes === null)
       this.#end.abort(isAsked ? 'the response breaks the protocol' : 'the server speaks unasked');
@@ -442,11 +443,11 @@ export class SessionMachine {
   }
 
   #sendCommand(run: Run, text: Uint8Array | null, gate: GateView): void {
-    const steps =
+    const steps = inSequence(
+      this.audit?.script ?? null,
       this.#guard.scriptFor(run, this.inTransaction) ??
-      this.#commands.killScript(this.login.user, this.#options) ??
-      this.audit?.script ??
-      null;
+        this.#commands.killScript(this.login.user, this.#options),
+    );
     const command = this.#commands.forServer(run, text);
     if (steps === null) {
       this.#isSending = true;

@@ -162,15 +162,16 @@ export class ResponseStream {
   /**
    * Parses received bytes, and returns those for the client. The start of a packet may be kept for
    * the next call. Returns null if the bytes are not a valid response to the current command.
+   * An answer to a script `keepsReports`, because it is followed again if the client gets it.
    */
-  follow(received: Uint8Array): Uint8Array | null {
+  follow(received: Uint8Array, keepsReports = false): Uint8Array | null {
     const walker = this.#walker;
     const parts: Uint8Array[] = [];
     let copiedTo = 0;
     walker.load(received);
     while (walker.next()) {
       if (!this.#takePacket()) return null;
-      const replacement = this.#replacement();
+      const replacement = this.#replacement(keepsReports);
       if (this.#listener?.onResult !== undefined) this.#reportResult(replacement);
       if (replacement === null) continue;
       const packetAt = walker.headAt - wireHeaderBytes;
@@ -207,14 +208,15 @@ export class ResponseStream {
   }
 
   /** Returns the payload that the client gets in place of the latest packet, if any. */
-  #replacement(): Uint8Array | null {
+  #replacement(keepsReports: boolean): Uint8Array | null {
     if (this.#hasUnsolicitedError) return null;
     const notice = this.#killNotice;
     if (notice !== null && this.hasFailed && this.#walker.payload !== null) {
       this.#hasSessionEndError = notice.endsSession;
       return notice.packet.subarray(wireHeaderBytes);
     }
-    return this.#tracker.hasReport ? this.#takeReport() : null;
+    const replacement = this.#tracker.hasReport ? this.#takeReport() : null;
+    return keepsReports ? null : replacement;
   }
 
   /** Returns the payload that replaces the OK; null when the OK passes as it is. */
