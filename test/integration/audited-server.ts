@@ -5,7 +5,7 @@ import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { StatementBatch } from '../../mysql-bridge/formats/sql/committed-statement.ts';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { statementFeed } from '../../node/wiring/audit-wiring.ts';
-import type { ProxyAudit } from '../../proxy/options.ts';
+import type { ProxyAudit, ProxyOptions } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { command } from '../proxy/core/wire.ts';
 import { type AuditLine, parseAuditLines } from '../support/audit-lines.ts';
@@ -97,7 +97,7 @@ export class AuditedServer implements AsyncDisposable {
   }
 
   async #open(): Promise<void> {
-    const { mysql, raft } = this.#node;
+    const { intake, mysql, raft } = this.#node;
     const clock = new SystemClock();
     const commit = (): void => {
       if (raft.status.commitIndex === raft.status.lastIndex) return;
@@ -116,7 +116,9 @@ export class AuditedServer implements AsyncDisposable {
       this.#proxies.set(node, this.#stack.use(started));
       return started.proxy;
     };
-    const [leader, follower] = [await use('n1', mysql.logins), await use('n2')];
+    const isOrdered: ProxyOptions['isOrdered'] = (question) =>
+      intake.review?.isOrdered(question) === true;
+    const [leader, follower] = [await use('n1', { ...mysql.logins, isOrdered }), await use('n2')];
     leader.setView({ readWrite: { kind: 'local', port: mysql.server.port }, readOnly: null });
     leader.openGate(raft.status.term);
     const port = leader.ports.forwardReadWrite;

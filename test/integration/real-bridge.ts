@@ -41,6 +41,7 @@ export class RealBridge implements AsyncDisposable {
   others: readonly RepairPeer[] = [];
   readonly clock: HeldClock = new HeldClock();
   readonly ledger: TransactionLedger;
+  readonly intake: Parameters<typeof bridgeParts>[0]['intake'] = { current: null };
   /** The queries of polls that the server has yet to answer. */
   #unanswered = 0;
   #statesSeen = 0;
@@ -161,7 +162,7 @@ export class RealBridge implements AsyncDisposable {
       ledger: this.ledger,
       backlog: new Backlog({ log: raft, ledger: this.ledger }),
       gate: this.#gate(),
-      intake: { current: null },
+      intake: this.intake,
       listeners: {},
       dataDirectory: mysql.directory,
       otherServers: () => Promise.resolve(this.others),
