@@ -178,6 +178,24 @@ test('log_bin_trust_function_creators stays on, with a warning', async () => {
   expect(await scalarOf(session, 'SELECT @@log_bin_trust_function_creators')).toBe(1);
 });
 
+test('two sessions of a replayed binlog cannot share a temporary table', async () => {
+  await using replaying = await proxy.connect({ database: 'app' });
+  const as = async (id: number, sql: string) => {
+    await replaying.query(`SET @@session.pseudo_thread_id=${id}/*!*/`);
+    await replaying.query(sql);
+  };
+  const create = 'CREATE TEMPORARY TABLE IF NOT EXISTS work (n INT)';
+  const drop = 'DROP /*!40005 TEMPORARY */ TABLE IF EXISTS `own`,`app`.`work`';
+  await as(11, create);
+  await as(12, 'CREATE TEMPORARY TABLE other (n INT)');
+
+  for (const sql of [create, drop])
+    await expect(as(12, sql)).rejects.toThrow(/^PROXY_STATEMENT_REFUSED: .*pseudo_thread_id/);
+
+  await as(11, drop);
+  await as(12, create);
+});
+
 test.for(['12/*!*/', 'DEFAULT', '/*!80000 6 + */ 6, @a = 1'])(
   'a session keeps the id that the binlog names after SET pseudo_thread_id = %s',
   async (value) => {

@@ -12,6 +12,7 @@ import { CommandParts } from './command-parts.ts';
 import { DefinitionCollector } from './definition-collector.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import type { Refusal } from './refusal.ts';
+import { ReplayedSessions } from './replayed-sessions.ts';
 import { rewritesOf } from './rewrites.ts';
 import { streamedRoutineRefusal } from './routine-script.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
@@ -92,6 +93,7 @@ export class StatementGuard {
   /** Reads the stored program that the current statement defines. */
   #program: ProgramReader | null = null;
   #isLoadingDump = false;
+  readonly #replayed = new ReplayedSessions();
   readonly #sessionVariables = new Map<string, TrackedVariable>();
   /** A stored program sets its variables only when it runs, so it gets a map of its own. */
   #variables = this.#sessionVariables;
@@ -158,6 +160,7 @@ export class StatementGuard {
   /** The variables of the session are gone. `collation` names its character set from now on. */
   restart(collation: number): void {
     this.#isLoadingDump = false;
+    this.#replayed.clear();
     this.#sessionVariables.clear();
     this.learn({ characterSet: doubleByteSetOf(collation), hasAnsiQuotes: false });
   }
@@ -332,6 +335,7 @@ export class StatementGuard {
     const unrewritten = this.#rewrite(statement, 0);
     const lacksScript = this.hasSetRole && !this.#isWhole && createsRoutine(statement);
     this.#refusal = refusal ?? unrewritten ?? (lacksScript ? streamedRoutineRefusal : null);
+    this.#refusal ??= this.#replayed.take(statement);
     if (this.#refusal !== null) return;
     if (this.#program === null) this.#record(statement);
     else {
