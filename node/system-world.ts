@@ -170,9 +170,9 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
   };
 }
 
-/** The log and MySQL may have disks of their own. A witness has no MySQL. */
+/** The log and MySQL may have disks of their own. */
 async function leastFreeBytes(directory: string): Promise<number> {
-  const parts = [dataPath(directory, 'log'), dataPath(directory, 'mysql')].filter(existsSync);
+  const parts = [dataPath(directory, 'log'), dataPath(directory, 'mysql')];
   return Math.min(...(await Promise.all([directory, ...parts].map(freeBytesOf))));
 }
 
