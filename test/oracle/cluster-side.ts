@@ -11,7 +11,7 @@ import { connectRoot } from '../support/root-connection.ts';
 import { CaseBackup } from './case-backup.ts';
 import type { Ending } from './case-runner.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';
-import { isRejection, refusalKind } from './documented.ts';
+import { isRejection, mayEndSession, refusalKind } from './documented.ts';
 import { contentsFind, type Find, restoreFailure, stopFind } from './finds.ts';
 import { Incidents, rejectionKind, retryKind } from './incidents.ts';
 import { type NumberedRows, readNumberedRows } from './numbered-rows.ts';
@@ -223,7 +223,7 @@ export class ClusterSide implements AsyncDisposable {
       answers.push(sessions.send(statement));
       if (isRacing === true) continue;
       const given = await Promise.all(answers);
-      if (given.some(isRejection)) break;
+      if (given.some(isRejection) || mayEndSession(statement, given[position])) break;
       // A pause after the last statement would give the nodes time before a kill.
       const isRunning = position < statements.length - 1 && given[position]?.outcome === 'OK';
       if (numbers !== undefined && given[position]?.outcome === 'OK')

@@ -1,3 +1,4 @@
+import { statementHeadBytesMax } from '../../proxy/core/guard/command-guard.ts';
 import type { Answer } from './sessions.ts';
 import type { Statement } from './statement.ts';
 
@@ -69,6 +70,12 @@ function withoutNames(message: string): string {
 /** The leader has rolled the statement back by a failover, and its session has ended. */
 export function isRejection({ aspects: { message = '' } }: Answer): boolean {
   return message.startsWith('08') && message.includes('PROXY_NOT_REPLICATED');
+}
+
+/** The proxy refuses a command of which the server has a part by ending the session. */
+export function mayEndSession({ sql }: Statement, answer: Answer | undefined): boolean {
+  const isRefused = /PROXY_\w+: .* is refused/.test(answer?.aspects['message'] ?? '');
+  return isRefused && sql.length > statementHeadBytesMax;
 }
 
 /** Settings that every node has, and that the plain server is given too. */
