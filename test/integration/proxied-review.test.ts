@@ -176,3 +176,38 @@ describe('the creator of a routine', () => {
     expect(await scalar(session, 'SELECT CURRENT_ROLE()')).toBe('`readers`@`%`');
   });
 });
+
+describe.each([
+  ["sql_mode = 'PIPES_AS_CONCAT'", 'ALTER TABLE t ADD c CHAR(9) AS (a || a) STORED'],
+  ["sql_mode = 'ANSI_QUOTES'", 'TRUNCATE "t"'],
+  ['NAMES latin1', "ALTER TABLE t ADD c CHAR(9) DEFAULT 'ä'"],
+  ['explicit_defaults_for_timestamp = OFF', 'ALTER TABLE t ADD c TIMESTAMP'],
+])('DDL that was prepared under %s', (setting, sql) => {
+  const undo = 'SET NAMES utf8mb4, sql_mode = DEFAULT, explicit_defaults_for_timestamp = ON';
+  const refusal = /^PROXY_NOT_REPLICATED: .*prepare it again/;
+
+  test.for(['PREPARE', 'the driver'])('runs only under that setting: %s', async (way) => {
+    await pair.onPrimary.query('CREATE TABLE t (a INT PRIMARY KEY); INSERT INTO t VALUES (1)');
+    await using session = await connect();
+    await session.query(undo);
+    await session.query(`SET ${setting}`);
+    const statement = way === 'PREPARE' ? null : await session.prepare(sql);
+    if (statement === null) await session.query(`PREPARE s FROM ${quote(sql)}`);
+    const execute = () => statement?.execute([]) ?? session.query('EXECUTE s');
+
+    await session.query(undo);
+    await expect(execute()).rejects.toThrow(refusal);
+    await session.query(`SET ${setting}`);
+    await execute();
+
+    expect(await pair.run([])).toMatchObject({ stopped: [], retried: [], mismatch: null });
+  });
+});
+
+test('DDL is refused if one command changes the SQL mode between PREPARE and EXECUTE', async () => {
+  await using session = await connect({ multipleStatements: true });
+  const command = `SET sql_mode = 'REAL_AS_FLOAT'; PREPARE s FROM 'CREATE TABLE t (r REAL)';
+    SET sql_mode = DEFAULT; EXECUTE s`;
+
+  await expect(session.query(command)).rejects.toThrow('prepare it again');
+});

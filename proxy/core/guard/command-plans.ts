@@ -12,6 +12,7 @@ import { flushScript } from './flush-script.ts';
 import { IndirectPlans, isIndirect } from './indirect-plans.ts';
 import { keyScript } from './key-script.ts';
 import { loggingScriptOf } from './logging-script.ts';
+import { dependsOnSettings, readSettings, underSettings } from './prepared-settings.ts';
 import type { Refusal } from './refusal.ts';
 import { routineScript } from './routine-script.ts';
 import { answerOf, withCommand, withWarning } from './script-steps.ts';
@@ -39,8 +40,10 @@ const directVerbs: ReadonlySet<string> = new Set([
 
 /** A prepared statement keeps the schema, character set and mode that it was prepared under. */
 interface PreparedPlan {
-  readonly plan: Plan;
+  readonly plan: Plan | null;
   readonly reading: SessionReading;
+  /** See `readSettings`. Null if they do not matter. */
+  settings: string | null;
 }
 
 /** Turns what the statement guard found in a command into the script that the session runs. */
@@ -62,7 +65,7 @@ export class CommandPlans {
 
   /** `run` is a whole command, and `text` is its SQL, which the guard has just read. */
   scriptFor(run: Run, text: Uint8Array | null, inTransaction: boolean): Script | null {
-    const { reading: dialect, rewrites } = this.#statements;
+    const { rewrites } = this.#statements;
     this.#preparing = null;
     if (run.code === CommandCode.refresh)
       return run.bytes.at(-1) === refreshLogs ? flushScript(['logs']) : null;
@@ -70,9 +73,8 @@ export class CommandPlans {
       return this.#settingScript(run, text, inTransaction);
     const plan = text === null ? this.#executedPlan(run) : this.#planFor(text);
     if (plan === null && run.code === CommandCode.stmtExecute) this.passUnplanned();
-    if (plan !== null && run.code === CommandCode.stmtPrepare)
-      this.#preparing = { plan, reading: dialect };
-    const first = plan === null || this.#preparing !== null ? null : plan(inTransaction);
+    const isPrepare = text !== null && run.code === CommandCode.stmtPrepare;
+    const first = isPrepare ? this.#prepare(plan, text) : (plan?.(inTransaction) ?? null);
     if (text === null || rewrites.length === 0) return first;
     return withCommand(first, rewritten(fromLatin1(text), rewrites));
   }
@@ -117,9 +119,22 @@ export class CommandPlans {
     if (this.#prepared.size === 0 || code !== CommandCode.stmtExecute) return null;
     const reader = new ByteReader(bytes, headerBytes + 1);
     const found = reader.left < 4 ? undefined : this.#prepared.get(reader.u32());
-    return found !== undefined && isSameReading(found.reading, this.#statements.reading)
-      ? found.plan
-      : null;
+    if (found === undefined) return null;
+    const plan = isSameReading(found.reading, this.#statements.reading) ? found.plan : null;
+    return (inTransaction) => underSettings(found.settings, plan?.(inTransaction) ?? null);
+  }
+
+  /** Keeps a plan for the executions of this text. Returns the script for its preparation. */
+  #prepare(plan: Plan | null, text: Uint8Array): Script | null {
+    const { reading, soleStatement } = this.#statements;
+    const mayDiffer =
+      this.#indirect !== null &&
+      soleStatement !== null &&
+      dependsOnSettings(soleStatement.statement, fromLatin1(text));
+    if (plan === null && !mayDiffer) return null;
+    const preparing: PreparedPlan = { plan, reading, settings: null };
+    this.#preparing = preparing;
+    return mayDiffer ? keepingSettings(preparing) : null;
   }
 
   #planFor(text: Uint8Array): Plan | null {
@@ -204,6 +219,11 @@ function directPlan(part: CommandPart, command: CommandText): Plan | null {
   const prefix = statement.mark(nameAt + 1) === '.' ? written(nameAt, nameAt + 2) : '';
   const routine = { sql: sentText(command, part.start, part.end), prefix };
   return () => routineScript(routine, plan?.() ?? null);
+}
+
+function* keepingSettings(prepared: PreparedPlan): Script {
+  prepared.settings = yield* readSettings();
+  return null;
 }
 
 function isSameReading(one: SessionReading, other: SessionReading): boolean {

@@ -2,6 +2,7 @@ import { latin1 } from '../../../base/bytes.ts';
 import type { Script } from '../own-statements.ts';
 import { DefinitionCollector } from './definition-collector.ts';
 import { prepareNumbering } from './key-script.ts';
+import { dependsOnSettings, readSettings, underSettings } from './prepared-settings.ts';
 import { preparedBy, sourceOf } from './prepared-text.ts';
 import { answerOf, refusedAnswer, type ScriptSteps } from './script-steps.ts';
 import {
@@ -29,12 +30,15 @@ type DirectPlan = (part: CommandPart, command: CommandText) => Plan | null;
 
 /** A prepared statement keeps the schema, character set and mode that it was prepared under. */
 interface PreparedDdl {
-  readonly plan: Plan;
+  /** A plan is used once, because the same DDL seldom succeeds twice. */
+  readonly plan: Plan | null;
   readonly reading: string;
+  /** See `readSettings`. Null if they do not matter. */
+  readonly settings: string | null;
 }
 
 const rememberedMax = 16;
-const ddlPattern = '(alter|create|drop|rename)[ \t\r\n]';
+const ddlPattern = '(alter|create|drop|rename|truncate|grant|revoke)[ \t\r\n]';
 
 /** Whether a statement runs, replaces or drops a statement from PREPARE, as any CALL may. */
 export function isIndirect(statement: Statement): boolean {
@@ -45,7 +49,7 @@ export function isIndirect(statement: Statement): boolean {
 
 export class IndirectPlans {
   readonly #direct: DirectPlan;
-  /** By name. A plan is used once, because the same DDL seldom succeeds twice. */
+  /** By name. */
   readonly #prepared = new Map<string, PreparedDdl>();
   readonly #procedures = new Map<string, readonly SentKeyChange[]>();
 
@@ -88,8 +92,11 @@ export class IndirectPlans {
     const name = preparedName(statement);
     const ddl = this.#prepared.get(name);
     this.#prepared.delete(name);
-    if (verb === 'execute' && ddl !== undefined && ddl.reading === readingOf(statement))
-      return ddl.plan(inTransaction);
+    if (verb === 'execute' && ddl !== undefined) {
+      if (ddl.settings !== null) this.#prepared.set(name, { ...ddl, plan: null });
+      const plan = ddl.reading === readingOf(statement) ? ddl.plan : null;
+      return underSettings(ddl.settings, plan?.(inTransaction) ?? null);
+    }
     if (verb !== 'prepare') return null;
     const isVariable = statement.mark(3) === '@';
     const mayBeDdl = isVariable || new RegExp(ddlPattern, 'i').test(statement.name(3));
@@ -127,11 +134,14 @@ export class IndirectPlans {
       const verdict = statements.length === 0 ? null : yield { statements };
       if (verdict !== null && verdict.error !== null) return verdict;
     }
-    const plan = this.#direct({ ...text, start: 0, end: undefined }, { ...text, rewrites: [] });
-    if (plan === null) return null;
+    const part = { ...text, start: 0, end: undefined };
+    const isDefinition = /^(?:alter|create)$/.test(text.statement.word(0));
+    const plan = isDefinition ? this.#direct(part, { ...text, rewrites: [] }) : null;
+    const settings = dependsOnSettings(text.statement, text.sql) ? yield* readSettings() : null;
+    if (plan === null && settings === null) return null;
     const answer = yield* answerOf(null);
-    if (answer.error === null)
-      remember(this.#prepared, preparedName(prepare), { plan, reading: readingOf(prepare) });
+    const ddl = { plan, settings, reading: readingOf(prepare) };
+    if (answer.error === null) remember(this.#prepared, preparedName(prepare), ddl);
     return answer;
   }
 }
