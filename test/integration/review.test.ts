@@ -396,6 +396,20 @@ describe('a functional index that depends on the time zone', () => {
     },
   );
 
+  test.for(['INT', 'FLOAT DEFAULT 1.2345678'])(
+    'gets its entries in CREATE TABLE … SELECT, beside a column %s',
+    async (type) => {
+      await run(
+        "SET time_zone = '+10:00'",
+        'CREATE TABLE s (id INT PRIMARY KEY, at TIMESTAMP NULL)',
+        "INSERT INTO s VALUES (1, '2026-01-02 05:00')",
+        `CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, f ${type}, KEY k ((DATE(at)))) TABLE s`,
+      );
+      expect(await found('+10:00')).toBe('1');
+      await onBoth('SELECT 0e0 + DEFAULT(f) FROM t');
+    },
+  );
+
   test('is noticed when it is added to a table that has been written', async () => {
     await run(
       tables[0] ?? '',

@@ -25,7 +25,7 @@ import { RowOrders } from './row-orders.ts';
 import { findRunningEvent } from './running-event.ts';
 import { eventZoneInquiry, unloggedSettingInquiry } from './session-settings.ts';
 import { WatchedConnection } from './watched-connection.ts';
-import { WriterZoneMemory } from './writer-zones.ts';
+import { createdZoneInquiry, WriterZoneMemory } from './writer-zones.ts';
 import { WrittenTables } from './written-tables.ts';
 
 export interface ReviewOptions {
@@ -136,6 +136,7 @@ export class Review implements IntakeReview {
       numberingInquiry(statement, this.#orders),
       optional(unloggedSettingInquiry(statement)),
       optional(refusedSchemaInquiry(statement, this.#options.clock)),
+      createdZoneInquiry(statement),
       printedTableInquiry(statement, opening),
       eventZoneInquiry(statement),
       this.#limits.inquiry(statement, emptyPasswordInquiry(statement)),
@@ -164,24 +165,38 @@ async function verdictOn(
     const scheduled = await running.catch(() => null);
     return { kind: 'reject', connectionId, reason, isCertain, event: scheduled };
   };
-  let finding: ReviewFinding = null;
-  try {
-    for (const inquiry of inquiries) finding ??= await inquiry(primary);
-  } catch (thrown) {
-    endOnAssertion(thrown);
-    const why = `MySQL logs this statement incompletely, and could not be asked for the rest (${messageOf(thrown)})`;
-    return await reject(`${why}; send it again`, false);
+  let completed = event;
+  for (const inquiry of inquiries) {
+    let finding: ReviewFinding;
+    try {
+      finding = await inquiry(primary);
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      const why = `MySQL logs this statement incompletely, and could not be asked for the rest (${messageOf(thrown)})`;
+      return await reject(`${why}; send it again`, false);
+    }
+    if (finding === null) continue;
+    if (finding.kind === 'objection')
+      return await reject(
+        `${finding.what} is refused: ${finding.reason}; ${finding.instead}`,
+        true,
+      );
+    if (isCut) return await reject('MySQL logs this statement incompletely; shorten it', true);
+    completed = Buffer.from(withFinding(completed, finding, event.length));
   }
-  if (finding === null) return pass;
-  if (finding.kind === 'objection')
-    return await reject(`${finding.what} is refused: ${finding.reason}; ${finding.instead}`, true);
-  if (isCut) return await reject('MySQL logs this statement incompletely; shorten it', true);
-  if (finding.kind === 'zone')
-    return { kind: 'complete', at, event: withZone(event, finding.zone) };
-  if (finding.kind === 'invoker')
-    return { kind: 'complete', at, event: withInvoker(event, finding.invoker) };
-  // A completed event must differ in its size.
-  const { text } = finding.sql;
-  const padded = text.length === statement.sql.text.length ? `${text} ` : text;
-  return { kind: 'complete', at, event: withLoggedSql(event, { ...finding.sql, text: padded }) };
+  return completed === event ? pass : { kind: 'complete', at, event: completed };
+}
+
+/** A completed event must differ in its size from the one that MySQL has logged. */
+function withFinding(
+  event: Buffer,
+  finding: Exclude<ReviewFinding, { kind: 'objection' } | null>,
+  loggedBytes: number,
+): Uint8Array {
+  if (finding.kind === 'zone') return withZone(event, finding.zone);
+  if (finding.kind === 'invoker') return withInvoker(event, finding.invoker);
+  const { sql } = finding;
+  const edited = withLoggedSql(event, sql);
+  if (edited.length !== loggedBytes) return edited;
+  return withLoggedSql(event, { ...sql, text: `${sql.text} ` });
 }

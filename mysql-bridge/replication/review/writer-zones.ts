@@ -4,8 +4,9 @@ import { type TableName, tableSql } from '../../formats/sql/table-sql.ts';
 import { textOf } from '../../server/control/server-facts.ts';
 import { parseAppliedTable } from '../replay/applied-table.ts';
 import { computedValuesOf } from '../replay/settings/computed-values.ts';
+import { loggedZoneOf } from '../replay/settings/row-settings.ts';
 import type { Primary } from './primary.ts';
-import type { ReviewedStatement } from './reviewed-statement.ts';
+import type { Inquiry, ReviewedStatement } from './reviewed-statement.ts';
 import { TableMemory } from './table-memory.ts';
 
 // The log has no values of a functional index, and MySQL names the time zone of a transaction only
@@ -66,7 +67,17 @@ export class WriterZoneMemory {
 
 async function hasZonedIndex(primary: Primary, table: TableName): Promise<boolean> {
   const [row] = await primary.ask(`SHOW CREATE TABLE ${tableSql(table)}`);
-  const text = textOf(row, 'Create Table');
-  const computed = computedValuesOf(parseAppliedTable(quoteName(table.schema), Buffer.from(text)));
+  return definesZonedIndex(table.schema, Buffer.from(textOf(row, 'Create Table')));
+}
+
+function definesZonedIndex(schema: string, definition: Uint8Array): boolean {
+  const computed = computedValuesOf(parseAppliedTable(quoteName(schema), definition));
   return computed !== null && computed.hiddenIndexes.length > 0;
+}
+
+/** The rows of `CREATE TABLE … SELECT` are applied in the time zone of that statement. */
+export function createdZoneInquiry({ sql, status }: ReviewedStatement): Inquiry | null {
+  if (!sql.text.endsWith(' START TRANSACTION') || loggedZoneOf(status) !== null) return null;
+  if (!definesZonedIndex(sql.schema, Buffer.from(sql.text, 'latin1'))) return null;
+  return async (primary) => ({ kind: 'zone', zone: await primary.setting('time_zone') });
 }
