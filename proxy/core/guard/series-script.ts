@@ -14,7 +14,7 @@ const sequenceOffset = 3;
 /** Starts the script for one execution of a statement, if it needs one. */
 export type Plan = (inTransaction: boolean) => Script | null;
 
-/** `shown` are the warnings of the previous piece, if a statement of its script has cleared them. */
+/** `shown` are the warnings of the previous piece, if its script has cleared them. */
 type Piece = (inTransaction: boolean, shown: OwnAnswer | undefined) => Script | null;
 
 export interface PlannedPart extends CommandPart {
