@@ -76,7 +76,7 @@ async function expectEqualNodes(): Promise<void> {
 }
 
 /** The binlog lacks what these statements need, so the cluster refuses them. */
-const refused = /innodb_strict_mode|reads a user variable|LIKE a temporary/;
+const refused = /innodb_strict_mode|reads a user variable|LIKE a temporary|savepoint inside/;
 const replayed = Object.entries(casesBySubject)
   .flatMap(([subject, cases]) => (subject === 'Accounts' ? [] : cases))
   .map(({ name, statements }) => [name, statements] as const);
