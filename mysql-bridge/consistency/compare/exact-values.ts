@@ -1,13 +1,12 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isTableSql, type TableName, tableSql } from '../../formats/sql/table-sql.ts';
+import { readMembers } from '../../server/control/column-members.ts';
 import { textOf } from '../../server/control/server-facts.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 // The parts of a table's definition that no SHOW statement and no view of `information_schema`
 // prints exactly: the digits of a FLOAT default after the sixth, and four-byte characters in the
 // members of an ENUM or SET.
-
-const probe = 'mysql.binraft_members';
 
 /** `shown` is the text of `SHOW CREATE TABLE`. It uses a temporary table. */
 export async function readExactValues(
@@ -24,16 +23,12 @@ export async function readExactValues(
     ORDER BY ORDINAL_POSITION`);
   const values: string[] = [];
   for (const column of columns) {
-    const name = quoteName(textOf(column, 'name'));
-    if (textOf(column, 'kind') === 'float') values.push(await floatDefault(ask, table, name));
-    else values.push(await members(ask, table, name, textOf(column, 'type')));
+    const [name, type] = [textOf(column, 'name'), textOf(column, 'type')];
+    if (textOf(column, 'kind') === 'float')
+      values.push(await floatDefault(ask, table, quoteName(name)));
+    else values.push((await readMembers(ask, table, { name, type })).join());
   }
   return values;
-}
-
-/** The number of members in a `COLUMN_TYPE`. */
-export function memberCount(type: string): number {
-  return type.match(/'(?:[^']|'')*'/g)?.length ?? 0;
 }
 
 /** `DEFAULT()` of a NOT NULL column needs a row of the table, or a count of an empty one. */
@@ -49,23 +44,4 @@ async function floatDefault(ask: SqlAsk, table: TableName, column: string): Prom
     if (exact !== '') return String(Number(exact));
   }
   return '';
-}
-
-/** Stores the number of each member in a copy of the column, and reads its bytes. */
-async function members(
-  ask: SqlAsk,
-  table: TableName,
-  column: string,
-  type: string,
-): Promise<string> {
-  const numbers = Array.from({ length: memberCount(type) }, (_, at) =>
-    type.startsWith('set') ? 1n << BigInt(at) : at + 1,
-  );
-  await ask(`DROP TEMPORARY TABLE IF EXISTS ${probe}`);
-  await ask(`CREATE TEMPORARY TABLE ${probe} ENGINE = InnoDB
-    SELECT ${column} AS value FROM ${tableSql(table)} LIMIT 0`);
-  await ask(`INSERT INTO ${probe} (value) VALUES (${numbers.join('), (')})`);
-  const rows = await ask(`SELECT HEX(value) AS bytes FROM ${probe} ORDER BY value + 0`);
-  await ask(`DROP TEMPORARY TABLE ${probe}`);
-  return rows.map((row) => textOf(row, 'bytes')).join();
 }

@@ -1,7 +1,7 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isTableSql, type TableName } from '../../formats/sql/table-sql.ts';
+import { memberCount } from '../../server/control/column-members.ts';
 import { textOf } from '../../server/control/server-facts.ts';
-import { memberCount } from './exact-values.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 export interface TableDetail {

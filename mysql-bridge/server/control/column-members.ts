@@ -5,6 +5,11 @@ import { textOf } from './server-facts.ts';
 
 const probe = 'mysql.binraft_members';
 
+/** The number of members in a `COLUMN_TYPE`. */
+export function memberCount(type: string): number {
+  return type.match(/'(?:[^']|'')*'/g)?.length ?? 0;
+}
+
 /**
  * The members of an ENUM or SET column in hexadecimal, by its `COLUMN_TYPE`. Every SHOW and
  * every view prints a four-byte character in them as `?`. So this stores the number of each member
@@ -15,7 +20,7 @@ export async function readMembers(
   table: TableName,
   { name, type }: { readonly name: string; readonly type: string },
 ): Promise<readonly string[]> {
-  const numbers = (type.match(/'(?:[^']|'')*'/g) ?? []).map((_, at) =>
+  const numbers = Array.from({ length: memberCount(type) }, (_, at) =>
     type.startsWith('set') ? 1n << BigInt(at) : at + 1,
   );
   await ask(`DROP TEMPORARY TABLE IF EXISTS ${probe}`);
