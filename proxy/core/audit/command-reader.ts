@@ -5,6 +5,7 @@ import {
   type SqlToken,
   tokenBytesMax,
 } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { stringEscapes } from '../../../mysql-bridge/formats/sql/string-escapes.ts';
 import { assignmentsOf } from '../guard/assignments.ts';
 import { ProgramReader, programBodyOf } from '../guard/program-reader.ts';
 import { characterSetsOf, isClusterWide, readingChanges } from '../guard/setting-rules.ts';
@@ -262,17 +263,6 @@ function textsOf(
   return { parsed: whole, unparsed: malformed, malformed, doubts: wordless };
 }
 
-const escapes: Readonly<Record<string, string>> = {
-  0: '\0',
-  b: '\b',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  Z: '\x1a',
-  _: '\\_',
-  '%': '\\%',
-};
-
 /** The exact value of a string; null for any other token, or if its value is in doubt. */
 function literalOf(token: SqlToken | undefined, dialect: SqlDialect): string | null {
   if (token?.kind !== 'text' && token?.kind !== 'either') return null;
@@ -281,5 +271,5 @@ function literalOf(token: SqlToken | undefined, dialect: SqlDialect): string | n
   if (hasSecondBytes || text.length >= tokenBytesMax) return null;
   // The lexer has already made one quote of each doubled one.
   if (!dialect.hasEscapes) return kind === 'text' || !dialect.hasAnsiQuotes ? text : null;
-  return text.replaceAll(/\\([\s\S])/g, (_, escaped: string) => escapes[escaped] ?? escaped);
+  return text.replaceAll(/\\([\s\S])/g, (_, escaped: string) => stringEscapes[escaped] ?? escaped);
 }

@@ -2,6 +2,7 @@ import { encodeText } from '../../../formats/charsets/character-sets.ts';
 import { doubleByteSetOf } from '../../../formats/sql/double-byte-sets.ts';
 import { type SqlDialect, type SqlToken, usualDialect } from '../../../formats/sql/sql-lexer.ts';
 import { type NestedToken, nestedTokens } from '../../../formats/sql/statement-tokens.ts';
+import { stringEscapes } from '../../../formats/sql/string-escapes.ts';
 import { hasMode, type LoggedSql, SqlMode } from './logged-sql.ts';
 
 // Finds and replaces parts of a logged statement. All texts have one character for each byte.
@@ -61,17 +62,6 @@ export function stringLiteral(value: string, statement: LoggedSql): string {
   return `'${value.replaceAll(special, '$&$&')}'`;
 }
 
-const escapes: Readonly<Record<string, string>> = {
-  0: '\0',
-  b: '\b',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  Z: '\x1a',
-  _: '\\_',
-  '%': '\\%',
-};
-
 /** The value of a string literal, which is given with its quotes. */
 export function stringValue(literal: string, statement: Pick<LoggedSql, 'sqlMode'>): string {
   const quote = literal.charAt(0);
@@ -79,7 +69,7 @@ export function stringValue(literal: string, statement: Pick<LoggedSql, 'sqlMode
   return literal
     .slice(1, -1)
     .replaceAll(new RegExp(`${quote}{2}${escaped}`, 'gs'), (found) =>
-      found.startsWith(quote) ? quote : (escapes[found.slice(1)] ?? found.slice(1)),
+      found.startsWith(quote) ? quote : (stringEscapes[found.slice(1)] ?? found.slice(1)),
     );
 }
 
