@@ -40,7 +40,7 @@ interface PreparedDdl {
 const rememberedMax = 16;
 const ddlPattern = '(alter|create|drop|rename|truncate|grant|revoke)[ \t\r\n]';
 
-/** Whether a statement runs, replaces or drops a statement from PREPARE, as any CALL may. */
+/** Whether a statement can run, replace or drop a prepared statement. A CALL can do all three. */
 export function isIndirect(statement: Statement): boolean {
   const verb = statement.word(0);
   if (verb === 'drop') return statement.word(1) === 'prepare';
