@@ -211,3 +211,30 @@ test('DDL is refused if one command changes the SQL mode between PREPARE and EXE
 
   await expect(session.query(command)).rejects.toThrow('prepare it again');
 });
+
+test('so is a TRUNCATE, whose quotes would name no table', async () => {
+  await using session = await connect({ multipleStatements: true });
+  await session.query('CREATE TABLE t (a INT PRIMARY KEY)');
+  const command = `SET sql_mode = 'ANSI_QUOTES'; PREPARE s FROM 'TRUNCATE "t"';
+    SET sql_mode = DEFAULT; EXECUTE s`;
+
+  await expect(session.query(command)).rejects.toThrow('prepare it again');
+});
+
+describe.for([
+  ['a CALL', 'CALL p()'],
+  ['a command with several statements', 'DO 0; CALL p()'],
+  ['a long command', `DO '${'x'.repeat(100_000)}'`],
+] as const)('after %s', ([, command]) => {
+  test('prepared DDL is still refused under another mode, but a query of its name runs', async () => {
+    await using session = await connect({ multipleStatements: true });
+    await session.query("CREATE PROCEDURE p() DO 0; SET sql_mode = 'REAL_AS_FLOAT'");
+    await session.query("PREPARE s FROM 'CREATE TABLE t (r REAL)'");
+    await session.query(command);
+    await session.query('SET sql_mode = DEFAULT');
+    await expect(session.query('EXECUTE s')).rejects.toThrow('prepare it again');
+
+    await session.query(`${command}; PREPARE s FROM 'SELECT 7'`);
+    expect(await scalar(session, 'EXECUTE s')).toBe('7');
+  });
+});

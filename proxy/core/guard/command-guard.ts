@@ -203,6 +203,7 @@ export class CommandGuard {
     this.#isReading = !run.isLast;
     const text = run.bytes.subarray(run.headerBytes);
     const refusal = this.#statements.goOn(text, { isLast: run.isLast });
+    if (run.isLast) this.#plans.passUnplanned(this.#statements.parts);
     return refusal === null ? null : clientErrorOf(refusal);
   }
 

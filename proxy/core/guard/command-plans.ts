@@ -5,11 +5,11 @@ import { createsRoutine } from '../../../mysql-bridge/formats/sql/routine-creato
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { alterScript, needsAlterScript } from './alter-script.ts';
-import { needsOwnTurn } from './command-parts.ts';
+import { type CommandParts, needsOwnTurn } from './command-parts.ts';
 import { denialScriptOf } from './denial-scripts.ts';
 import { engineConversion } from './engine-rewrites.ts';
 import { flushScript } from './flush-script.ts';
-import { IndirectPlans, isIndirect } from './indirect-plans.ts';
+import { IndirectPlans, isIndirect, mentionsDdl } from './indirect-plans.ts';
 import { keyScript } from './key-script.ts';
 import { loggingScriptOf } from './logging-script.ts';
 import { dependsOnSettings, readSettings, underSettings } from './prepared-settings.ts';
@@ -100,9 +100,9 @@ export class CommandPlans {
     this.#indirect?.clear();
   }
 
-  /** A command goes to the server without a script, whatever it contains. */
-  passUnplanned(): void {
-    this.#indirect?.forgetPrepared();
+  /** A command goes to the server without a script. `parts` are those of its text. */
+  passUnplanned(parts: CommandParts | null = null): void {
+    this.#indirect?.pass(parts?.statements ?? []);
   }
 
   #settingScript({ code }: Run, text: Uint8Array, inTransaction: boolean): Script {
@@ -169,7 +169,7 @@ export class CommandPlans {
     if (soleStatement !== null)
       return this.#partPlan({ ...soleStatement, start: 0, end: undefined }, command);
     if (!this.#isSentInPieces(command)) {
-      this.passUnplanned();
+      this.passUnplanned(parts);
       return null;
     }
     const planned = listed.flatMap((part) => {
@@ -187,8 +187,9 @@ export class CommandPlans {
     if (statements.filter(setsUpAccounts).length === statementCount) return true;
     const indirect = this.#indirect;
     if (indirect === null) return false;
+    // DROP PREPARE stands in many commands that prepare no DDL.
     const preparesDdl = (statement: Statement): boolean =>
-      statement.word(0) === 'prepare' && /\b(?:alter|create)\s/i.test(sql);
+      statement.word(0) === 'prepare' && mentionsDdl(sql.replaceAll(/drop\s+prepare/gi, ''));
     return statements.some(
       (statement) =>
         needsOwnTurn(statement) ||

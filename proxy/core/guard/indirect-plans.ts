@@ -47,6 +47,11 @@ export function isIndirect(statement: Statement): boolean {
   return verb === 'prepare' || verb === 'execute' || verb === 'deallocate' || verb === 'call';
 }
 
+/** Whether this text may contain DDL, also inside a string. */
+export function mentionsDdl(sql: string): boolean {
+  return new RegExp(ddlPattern, 'i').test(sql);
+}
+
 export class IndirectPlans {
   readonly #direct: DirectPlan;
   /** By name. */
@@ -58,13 +63,21 @@ export class IndirectPlans {
   }
 
   clear(): void {
-    this.forgetPrepared();
+    this.#prepared.clear();
     this.#procedures.clear();
   }
 
-  /** A command that gets no script may have replaced any prepared statement. */
-  forgetPrepared(): void {
-    this.#prepared.clear();
+  /**
+   * These statements run without a script. A procedure among them may replace any prepared
+   * statement, so no plan is safe. The settings are kept, because they can only cause a refusal.
+   */
+  pass(parts: readonly CommandPart[]): void {
+    for (const { statement } of parts)
+      if (isIndirect(statement) && !/^(?:call|execute)$/.test(statement.word(0)))
+        this.#prepared.delete(preparedName(statement));
+    for (const [name, ddl] of this.#prepared)
+      if (ddl.settings === null) this.#prepared.delete(name);
+      else this.#prepared.set(name, { ...ddl, plan: null });
   }
 
   define({ head, numberings }: DefinedProcedure, command: CommandText): void {
@@ -99,12 +112,12 @@ export class IndirectPlans {
     }
     if (verb !== 'prepare') return null;
     const isVariable = statement.mark(3) === '@';
-    const mayBeDdl = isVariable || new RegExp(ddlPattern, 'i').test(statement.name(3));
+    const mayBeDdl = isVariable || mentionsDdl(statement.name(3));
     return mayBeDdl ? this.#prepare(statement, writtenTextOf(sql, spans)) : null;
   }
 
   #call(statement: Statement, inTransaction: boolean): Script | null {
-    this.forgetPrepared();
+    this.pass([]);
     if (this.#procedures.size === 0) return null;
     const name = procedureName(statement, 1);
     const changes = this.#procedures.get(name);
