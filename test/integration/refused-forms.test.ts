@@ -17,7 +17,7 @@ import { clock, until } from './source-support.ts';
 // programs of others, and in the catalog of a real server.
 
 const version = versionNumber((await testInstallation()).version);
-const refusal = /^PROXY_NOT_REPLICATED: (?:function|table|trigger) \S+ is refused: .+; /;
+const refusal = /^PROXY_NOT_REPLICATED: (?:function|procedure|table|trigger) \S+ is refused: .+; /;
 const undoing = 'CREATE PROCEDURE p() BEGIN SAVEPOINT s; ROLLBACK TO s; END';
 const calling = 'CREATE FUNCTION f() RETURNS INT DETERMINISTIC BEGIN CALL p(); RETURN 1; END';
 const node = { isPrimary: false, statements: 0, isCutOff: false };

@@ -40,6 +40,15 @@ const temporaryTables = [
   ...inAnyOrder([table], [trigger('CALL p()'), procedure('p', 'DROP TEMPORARY TABLE x')]),
 ];
 
+const dynamic = (before: string, between: string, after = 'DO 0'): string =>
+  procedure('p', `${before}; PREPARE s FROM @ddl; ${between}; EXECUTE \`S\`; ${after}`);
+
+const staleStatements = [
+  [dynamic("SET sql_mode = 'ANSI_QUOTES'", "SET sql_mode = ''")],
+  [dynamic('DO 0', 'IF @a THEN SET @b = 1, @@SESSION.time_zone := @zone; END IF')],
+  [dynamic('DO 0', 'SET NAMES latin1; PREPARE other FROM @sql')],
+];
+
 const parent = 'CREATE TABLE p (id INT PRIMARY KEY, n INT)';
 const cascade = 'FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE';
 const child = (elements: string): string =>
@@ -147,6 +156,7 @@ export const refusedCases: readonly RefusedCase[] = [
   ...casesOf('temporary-table', temporaryTables),
   ...casesOf('hidden-cascade-error', cascades, 90_600),
   ...casesOf('changed-parent-key', parentKeys),
+  ...casesOf('stale-statement', staleStatements),
   ...casesOf('name-of-day', dayNames),
   ...casesOf('spatial-search', spatialSearches),
   ...casesOf('ambiguous-update', ambiguousUpdates, 90_300),
@@ -161,6 +171,9 @@ export const allowedCases: readonly (readonly string[])[] = [
     procedure('q', 'CALL p()'),
     trigger('CALL r()'),
   ],
+  [dynamic("SET sql_mode = ''", 'SET @sql_mode = @@sql_mode', 'SET sql_mode = @sql_mode')],
+  [dynamic('DO 0', "UPDATE users SET time_zone = 'UTC'; DO CAST(1 AS CHAR CHARACTER SET latin1)")],
+  [dynamic('DO 0', 'SET time_zone = @zone; PREPARE s FROM @ddl')],
   [procedure('other.p', undo), procedure('p', 'DO 0'), fn('CALL p()')],
   [procedure('p', undo), 'DROP PROCEDURE p', fn('CALL p(); DELETE FROM x')],
   [`CREATE EVENT e ON SCHEDULE EVERY 1 DAY DISABLE DO BEGIN ${undo}; END`],

@@ -81,6 +81,8 @@ export interface ProgramFacts extends TableName {
   readonly definesTemporaryTable: boolean;
   /** It has a handler that can hide the error of an expression. */
   readonly hidesErrors: boolean;
+  /** A setting by which MySQL reads a statement, and which it changes after the PREPARE. */
+  readonly staleSetting: string | null;
 }
 
 export type ObjectFacts = TableFacts | ProgramFacts;

@@ -11,9 +11,23 @@ import {
 } from './catalog.ts';
 import { addKeySql, isKeyless, labelOf, type RefusedForm } from './refused-form.ts';
 
-// The forms that are found in a trigger or a function, which run inside another statement.
-// DESIGN.md says what MySQL does with each.
+// The forms that are found in stored programs. DESIGN.md says what MySQL does with each.
 
+export function procedureForms(procedure: ProgramFacts): readonly RefusedForm[] {
+  const { staleSetting } = procedure;
+  if (staleSetting === null) return [];
+  return [
+    {
+      kind: 'stale-statement',
+      object: procedure,
+      reason: `it sets ${staleSetting} between a PREPARE and its EXECUTE, so other nodes would read prepared DDL with another setting`,
+      instead: 'put the PREPARE after the SET',
+      removal: `DROP PROCEDURE ${tableSql(procedure)}`,
+    },
+  ];
+}
+
+/** For a trigger or a function, which run inside another statement. */
 export function programForms(root: ProgramFacts, catalog: SchemaCatalog): readonly RefusedForm[] {
   const called = reachable([root], labelOf, ({ uses }) =>
     uses.flatMap((use) => (use.verb === 'call' && catalog.program('procedure', use)) || []),

@@ -2,6 +2,7 @@ import { ErrorNumber } from '../protocol/error-numbers.ts';
 import { ddlHeadOf, isWord, nameLength } from '../sql/ddl-objects.ts';
 import type { TableName } from '../sql/table-sql.ts';
 import type { ObjectUse, ProgramFacts, ProgramKind, RowEvent } from './catalog.ts';
+import { PreparedStatements } from './prepared-statements.ts';
 import {
   behind,
   hasWord,
@@ -56,6 +57,7 @@ export function* readProgram(
   const parts = split(firing === null ? rest : behind(rest, 'row'), ';');
   const uses = new Map<string, ObjectUse>();
   const found = { rollsBackToSavepoint: false, definesTemporaryTable: false, hidesErrors: false };
+  const prepared = new PreparedStatements();
   for (const [index, part] of parts.entries()) {
     if (index % sliceParts === sliceParts - 1) yield;
     for (const use of usesIn(part, kind === 'view' ? schema : name.schema))
@@ -64,8 +66,10 @@ export function* readProgram(
     found.rollsBackToSavepoint ||= /\brollback (?:work )?to /.test(words);
     found.definesTemporaryTable ||= /\b(?:create|drop) temporary /.test(words);
     found.hidesErrors ||= hidesErrors(parts, index);
+    if (kind === 'procedure') prepared.take(part);
   }
-  return { kind, ...name, firing, uses: [...uses.values()], ...found };
+  const { staleSetting } = prepared;
+  return { kind, ...name, firing, uses: [...uses.values()], ...found, staleSetting };
 }
 
 /** `part` ends with one simple statement, and may begin with the words of compound ones. */

@@ -9,10 +9,11 @@ export interface RefusedForm {
     | 'temporary-table'
     | 'hidden-cascade-error'
     | 'changed-parent-key'
+    | 'stale-statement'
     | 'name-of-day'
     | 'spatial-search'
     | 'ambiguous-update';
-  /** The table, trigger or function in which the form is found. */
+  /** The table or stored program in which the form is found. */
   readonly object: CatalogObject;
   readonly reason: string;
   /** How to get the same effect in another way. */

@@ -1,6 +1,6 @@
 import type { CatalogObject, ObjectFacts, ObjectUse, SchemaCatalog } from './catalog.ts';
 import { ownersOf } from './changed-catalog.ts';
-import { programForms } from './program-forms.ts';
+import { procedureForms, programForms } from './program-forms.ts';
 import type { RefusedForm } from './refused-form.ts';
 import { tableForms } from './table-forms.ts';
 
@@ -13,9 +13,9 @@ export function refusedForms(
     const table = catalog.table(object);
     return table === null ? [] : tableForms(table, catalog);
   }
-  const isInStatement = object.kind === 'function' || object.kind === 'trigger';
-  const program = isInStatement ? catalog.program(object.kind, object) : null;
-  return program === null ? [] : programForms(program, catalog);
+  const program = object.kind === 'view' ? null : catalog.program(object.kind, object);
+  if (program === null) return [];
+  return program.kind === 'procedure' ? procedureForms(program) : programForms(program, catalog);
 }
 
 /** The other tables in which this definition can complete a form. */
@@ -43,6 +43,7 @@ export function affectsPrograms(facts: ObjectFacts, catalog: SchemaCatalog): boo
     rollsBackToSavepoint: isProcedure && facts.rollsBackToSavepoint,
     definesTemporaryTable: isProcedure && facts.definesTemporaryTable,
     hidesErrors: true,
+    staleSetting: null,
   } as const;
   return programForms(worst, catalog).length > 0;
 }

@@ -19,8 +19,8 @@ const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schem
 
 /** Yields the forms of a few objects at a time, so that the caller can set the pace. */
 export async function* searchForms(query: CatalogQuery): AsyncGenerator<readonly RefusedForm[]> {
-  for (const programs of batchesOf(await suspectPrograms(query)))
-    yield await formsIn(programs, query);
+  const suspects = [...(await suspectPrograms(query)), ...(await suspectProcedures(query))];
+  for (const programs of batchesOf(suspects)) yield await formsIn(programs, query);
   const schemas = await query(
     `SELECT schema_name AS name FROM information_schema.schemata WHERE schema_name NOT IN ${systemSchemas}`,
   );
@@ -68,6 +68,19 @@ export async function suspectPrograms(query: CatalogQuery): Promise<readonly Cat
       return { kind: 'trigger', ...nameOf(row), firing: { table: nameOf(row, 'owner') } };
     }),
   ];
+}
+
+async function suspectProcedures(query: CatalogQuery): Promise<readonly CatalogObject[]> {
+  const rows = await query(
+    `SELECT routine_schema AS in_schema, routine_name AS name FROM information_schema.routines
+     WHERE routine_type = 'PROCEDURE' AND routine_schema NOT IN ${systemSchemas}
+       AND LOWER(routine_definition) LIKE '%prepare%set%execute%'`,
+  );
+  return rows.map((row) => ({
+    kind: 'procedure',
+    schema: textOf(row, 'in_schema'),
+    name: textOf(row, 'name'),
+  }));
 }
 
 /** The tables without a primary key, and those that mention DAYNAME or MONTHNAME. */

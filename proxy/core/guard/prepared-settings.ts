@@ -1,3 +1,4 @@
+import { parsingSettings } from '../../../mysql-bridge/formats/schema/prepared-statements.ts';
 import type { Script } from '../own-statements.ts';
 import { refuse } from './refusal.ts';
 import { refusedAnswer, type ScriptSteps } from './script-steps.ts';
@@ -6,8 +7,7 @@ import type { Statement } from './statement.ts';
 // MySQL parses a statement when it is prepared, but logs its text with the settings of its
 // execution. If these have changed in between, a replica reads another statement.
 
-const settings = `HEX(CONCAT_WS(' ', @@sql_mode, @@character_set_client, @@collation_connection,
-  @@default_collation_for_utf8mb4, @@explicit_defaults_for_timestamp, @@time_zone))`;
+const settings = `HEX(CONCAT_WS(' ', ${parsingSettings.map((name) => `@@${name}`).join(', ')}))`;
 
 const changedRefusal = refuse('PROXY_NOT_REPLICATED', {
   what: 'DDL that was prepared under another SQL mode, character set, time zone or explicit_defaults_for_timestamp',
