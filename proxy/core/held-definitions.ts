@@ -70,6 +70,7 @@ export class HeldDefinitions {
     const { guard, login } = this.#machine;
     const question = {
       characterSet: guard.reading.clientSet,
+      schema: guard.reading.schema,
       ...asked,
       connectionId: login.connectionId ?? 0,
     };

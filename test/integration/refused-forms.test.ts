@@ -1,6 +1,7 @@
-import type { Connection } from 'mysql2/promise';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../base/bytes.ts';
+import { messageOf } from '../../base/errors.ts';
 import { usualDialect } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { versionNumber } from '../../mysql-bridge/server/mysql-version.ts';
@@ -140,6 +141,87 @@ test('a prepared definition is refused', async () => {
   const sql = 'CREATE TABLE t (d DATE, KEY ((DAYNAME(d))))';
   await expect(session.execute(sql)).rejects.toThrow(refusal);
   await expect(session.query(`PREPARE s FROM '${sql}'`)).rejects.toThrow(refusal);
+});
+
+describe('a cascade that reaches a row whose indexed expression fails', () => {
+  const hidden = /^PROXY_NOT_REPLICATED: this statement is refused: .* cascade to table app\.c,/;
+  const ways = {
+    text: (sql: string) => session.query(sql),
+    driver: (sql: string) => session.execute(sql),
+    variable: async (sql: string) => {
+      await session.query('SET @sql = ?', [sql]);
+      await session.query('PREPARE s FROM @sql');
+      return await session.query('EXECUTE s');
+    },
+  };
+  beforeEach(async () => {
+    await session.query(`CREATE TABLE p (id INT PRIMARY KEY, n INT); CREATE VIEW v AS TABLE p;
+      CREATE TABLE c (p INT PRIMARY KEY, a INT, KEY ((1 / a)),
+        FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE); CREATE TABLE o (a INT PRIMARY KEY)`);
+    await session.query(
+      'INSERT p SET id = 1, n = 1; INSERT o SET a = 1; INSERT IGNORE c VALUES (1, 0)',
+    );
+  });
+
+  /** What the statement has done to `p`, and whether the binlog has that. */
+  async function outcomeOf(send: () => Promise<unknown>) {
+    const [[status]] = await root.query<RowDataPacket[]>('SHOW BINARY LOG STATUS');
+    const error = await send().then(() => '', messageOf);
+    const [events] = await root.query<RowDataPacket[]>('SHOW BINLOG EVENTS IN ? FROM ?', [
+      status?.['File'],
+      Number(status?.['Position']),
+    ]);
+    const id = events.map((event) => /(\d+) \(app\.p\)/.exec(event['Info'])?.[1]).find(Boolean);
+    const isLogged = events.some(
+      (event) => /_rows$/.test(event['Event_type']) && event['Info'].split(' ')[1] === id,
+    );
+    const isChanged = (await scalarOf(root, 'SELECT MAX(n) FROM app.p')) !== 1;
+    return { error, isLogged, isChanged };
+  }
+
+  test.for([
+    ['text', 'REPLACE p VALUES (1, 2)'],
+    ['text', 'USE other; replace LOW_PRIORITY into app.v SET id = 1, n = 2'],
+    [
+      'text',
+      'DELETE o, p FROM o STRAIGHT_JOIN (SELECT 1 WHERE 1) AS d STRAIGHT_JOIN p WHERE id = 1',
+    ],
+    ['driver', 'DELETE FROM o, x USING o STRAIGHT_JOIN p AS x'],
+    ['variable', 'REPLACE INTO `p` (id, n) VALUE (1, 2)'],
+  ] as const)('changes no row without logging it: %s, %s', async ([way, sql]) => {
+    const { error, isChanged, isLogged } = await outcomeOf(() => ways[way](sql));
+    expect(isChanged).toBe(isLogged);
+    if (version >= 90_600) {
+      expect(error).not.toMatch(/^PROXY/);
+      return;
+    }
+    expect(error).toMatch(hidden);
+    // This is what the refusal prevents.
+    expect(await outcomeOf(() => root.query(sql))).toEqual({
+      error: '',
+      isChanged: true,
+      isLogged: false,
+    });
+  });
+
+  test.for(['DELETE IGNORE o, p FROM o STRAIGHT_JOIN p', 'DELETE FROM p', 'REPLACE o SET a = 1'])(
+    'is left to MySQL for %s',
+    async (sql) => {
+      const { error, isChanged, isLogged } = await outcomeOf(() => session.query(sql));
+      expect(error).not.toMatch(/^PROXY/);
+      expect(isChanged).toBe(isLogged);
+    },
+  );
+
+  test('is no obstacle once the index is gone', async () => {
+    await session.query('REPLACE p VALUES (2, 1)').catch(() => undefined);
+    await session.query('ALTER TABLE c DROP INDEX functional_index');
+    expect(await outcomeOf(() => session.query('REPLACE p VALUES (1, 2)'))).toEqual({
+      error: '',
+      isChanged: true,
+      isLogged: true,
+    });
+  });
 });
 
 test('a table that has a form can be altered and renamed, but not copied', async () => {

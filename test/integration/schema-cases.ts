@@ -88,6 +88,8 @@ const cascades = [
     'ALTER TABLE p ADD FOREIGN KEY (n) REFERENCES top (id) ON UPDATE SET NULL ON DELETE CASCADE',
   ],
   [parent, failing, table, hiding('DELETE FROM t'), 'RENAME TABLE t TO x, p TO t, x TO p'],
+  ...inAnyOrder([parent], [failing, procedure('q', 'REPLACE INTO p VALUES (1, 2)')]),
+  ...inAnyOrder([parent, table], [failing, trigger('DELETE p FROM c JOIN p', 'AFTER INSERT ON t')]),
 ];
 
 const link = (key = ''): string =>
@@ -135,6 +137,8 @@ const spatialSearches = inAnyOrder(
 
 const ambiguousUpdates = [
   ['CREATE TABLE t (FTS_DOC_ID BIGINT UNSIGNED NOT NULL, a TEXT)'],
+  ["CREATE TABLE t (d DATE, KEY ((DATE_FORMAT(d, '%M %Y'))))"],
+  ['CREATE TABLE t (ts TIMESTAMP, d DATE AS (DATE(ts)), e DATE AS (d))', 'CREATE INDEX i ON t (e)'],
   ['CREATE TABLE p (id INT, KEY (id))', link()],
   [
     'CREATE TABLE p (id INT, KEY k (id), UNIQUE u (id))',
@@ -203,7 +207,7 @@ export const allowedCases: readonly (readonly string[])[] = [
     parent,
     failing,
     table,
-    trigger(`DECLARE CONTINUE HANDLER FOR 1146 BEGIN END; REPLACE INTO p (id) VALUES (NEW.id)`),
+    trigger(`DECLARE CONTINUE HANDLER FOR 1146 BEGIN END; DELETE IGNORE FROM p WHERE id = NEW.id`),
   ],
   [parent, link(), fn('UPDATE p SET n = id WHERE id = 1; SELECT id INTO @a FROM p FOR UPDATE')],
   [parent, link(), table, fn('UPDATE t AS a JOIN p ON 1 SET a.id = p.id')],
@@ -220,5 +224,10 @@ export const allowedCases: readonly (readonly string[])[] = [
   ],
   ["CREATE TABLE t (dayname VARCHAR(20), KEY (dayname(3)), CHECK (dayname <> 'DAYNAME('))"],
   [places, trigger('DO 0', 'AFTER DELETE ON t')],
+  [parent, failing, procedure('q', "DELETE IGNORE p FROM c JOIN p; DO REPLACE('p', 'p', 'q')")],
+  [
+    `CREATE TABLE t (ts TIMESTAMP, d DATE AS (DATE(ts)) STORED, e DATE AS (d), KEY (d), KEY (e),
+      KEY ((DATE_FORMAT(ts, '%Y-%m'))))`,
+  ],
   ['CREATE TABLE p (id INT UNIQUE)', link(), 'ALTER TABLE p RENAME COLUMN id TO code, RENAME TO q'],
 ];

@@ -31,6 +31,12 @@ export const refusals: readonly Refusal[] = [
     subject: 'MEMORY',
     cause: /^(?:PREPARE s FROM @|EXECUTE|CALL).*ENGINE = MEMORY/s,
   },
+  {
+    code: 'PROXY_STATEMENT_REFUSED',
+    subject: 'previous statement',
+    cause: /; SELECT ROW_COUNT\(\)/,
+  },
+  { code: 'PROXY_NOT_REPLICATED', subject: 'joined DELETE', cause: /\b(?:REPLACE|DELETE) / },
   // The summary lists these by their messages.
   { code: 'PROXY_NOT_REPLICATED', subject: '', cause: /\b(?:CREATE|ALTER|RENAME|GRANT) /i },
 ];
@@ -70,6 +76,12 @@ function withoutNames(message: string): string {
 /** The leader has rolled the statement back by a failover, and its session has ended. */
 export function isRejection({ aspects: { message = '' } }: Answer): boolean {
   return message.startsWith('08') && message.includes('PROXY_NOT_REPLICATED');
+}
+
+/** The DDL of a command whose second statement was refused for asking about it; else null. */
+export function ddlBeforeRefusal(statement: Statement, { aspects }: Answer): Statement | null {
+  if (!aspects['message']?.includes('question about the previous statement')) return null;
+  return { ...statement, sql: statement.sql.replace(/; SELECT ROW_COUNT\(\).*$/, '') };
 }
 
 /** The proxy refuses a command of which the server has a part by ending the session. */

@@ -3,7 +3,7 @@ import type { TestClusterOptions } from '../support/binraft-cluster.ts';
 import { type CaseRunner, crashVerdict, type Ending, type Verdict } from './case-runner.ts';
 import { type ClusterRun, ClusterSide } from './cluster-side.ts';
 import { type Comparison, compareWithPlain } from './comparison.ts';
-import { isRejection } from './documented.ts';
+import { ddlBeforeRefusal, isRejection } from './documented.ts';
 import { type Find, firstOfEachKind, mayFollowDamage } from './finds.ts';
 import type { Step } from './generator/choices.ts';
 import { type Expectation, PlainSide, type Variation } from './plain-side.ts';
@@ -173,6 +173,8 @@ function executedSteps(expected: Expectation, { answers, refusals }: ClusterRun)
     const statement = expected.statements[position];
     if (statement === undefined) return [];
     if (!refusals.has(position)) return [statement];
+    const ddl = ddlBeforeRefusal(statement, answer);
+    if (ddl !== null) return [ddl];
     const { session = 0, isRacing = false } = statement;
     return [{ sql: isRejection(answer) ? 'COMMIT' : '', session, isRacing }];
   });

@@ -98,11 +98,11 @@ export class StreamConsumer {
     const name = source.table;
     if (name === null) return;
     // Comments and strings may hold any words, but none that a case writes holds these.
-    const verb = /\b(?:CREATE|DROP|ALTER|RENAME) TABLE\b/.exec(ddl)?.[0];
+    const verb = /\b(CREATE|DROP|ALTER|RENAME) +TABLE\b/.exec(ddl)?.[1];
     if (op === 't') this.#events.set(name, []);
     else if (op !== undefined) this.#events.getOrInsert(name, []).push(event);
-    else if (verb === 'CREATE TABLE') this.#events.getOrInsert(name, []);
-    else if (verb === 'DROP TABLE') this.#events.delete(name);
+    else if (verb === 'CREATE') this.#events.getOrInsert(name, []);
+    else if (verb === 'DROP') this.#events.delete(name);
     else if (verb !== undefined) this.#announced.add(name);
     // The event has only the first of the names.
     this.#isAnyRenamed ||= /\bRENAME (?!COLUMN|INDEX)/.test(ddl);

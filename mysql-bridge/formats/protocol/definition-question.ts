@@ -6,7 +6,12 @@ export interface DefinitionQuestion {
   readonly connectionId: number;
   /** The session's `character_set_client`. */
   readonly characterSet: string;
-  /** The definitions, and any USE between them, with one character for each byte. */
+  /** The default schema in lower case. It only tells one question from another. */
+  readonly schema: string;
+  /**
+   * The definitions, the heads of writes that `hidesCascadeError`, and any USE between them, with
+   * one character for each byte.
+   */
   readonly statements: readonly string[];
 }
 

@@ -7,6 +7,8 @@ export interface ExpressionFacts {
   readonly names: readonly string[];
   /** It calls DAYNAME or MONTHNAME. */
   readonly namesDay: boolean;
+  /** It formats a date with the name of a day or a month, in the session's locale. */
+  readonly usesLocale: boolean;
   /** It only changes the case or the padding of one column, which cannot fail for a text. */
   readonly isPlain: boolean;
 }
@@ -15,6 +17,7 @@ export interface ColumnFacts {
   readonly name: string;
   readonly isNullable: boolean;
   readonly isText: boolean;
+  readonly isTimestamp: boolean;
   readonly isAutoIncrement: boolean;
   /** Null unless the column is generated. */
   readonly expression: ExpressionFacts | null;
@@ -63,6 +66,8 @@ export interface ObjectUse extends TableName {
   readonly verb: 'call' | 'read' | RowEvent;
   /** The columns that an update assigns. */
   readonly columns?: readonly string[];
+  /** A delete whose statement can hide an error of its cascade. */
+  readonly hidesError?: boolean;
 }
 
 export const programKinds = ['function', 'procedure', 'trigger', 'view'] as const;

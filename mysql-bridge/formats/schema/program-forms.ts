@@ -13,18 +13,16 @@ import { addKeySql, isKeyless, labelOf, type RefusedForm } from './refused-form.
 
 // The forms that are found in stored programs. DESIGN.md says what MySQL does with each.
 
-export function procedureForms(procedure: ProgramFacts): readonly RefusedForm[] {
+export function procedureForms(
+  procedure: ProgramFacts,
+  catalog: SchemaCatalog,
+): readonly RefusedForm[] {
   const { staleSetting } = procedure;
-  if (staleSetting === null) return [];
-  return [
-    {
-      kind: 'stale-statement',
-      object: procedure,
-      reason: `it sets ${staleSetting} between a PREPARE and its EXECUTE, so other nodes would read prepared DDL with another setting`,
-      instead: 'put the PREPARE after the SET',
-      removal: `DROP PROCEDURE ${tableSql(procedure)}`,
-    },
-  ];
+  const forms = hidingWriteForms(procedure, catalog);
+  if (staleSetting === null) return forms;
+  const reason = `it sets ${staleSetting} between a PREPARE and its EXECUTE, so other nodes would read prepared DDL with another setting`;
+  const instead = 'put the PREPARE after the SET';
+  return [...forms, { kind: 'stale-statement', ...dropping(procedure), reason, instead }];
 }
 
 /** For a trigger or a function, which run inside another statement. */
@@ -34,7 +32,7 @@ export function programForms(root: ProgramFacts, catalog: SchemaCatalog): readon
   );
   const who = (program: ProgramFacts): string =>
     program === root ? 'it' : `it calls ${labelOf(program)}, which`;
-  const dropped = { object: root, removal: `DROP ${root.kind.toUpperCase()} ${tableSql(root)}` };
+  const dropped = dropping(root);
   const forms: RefusedForm[] = [];
   const rollsBack = called.find(({ rollsBackToSavepoint }) => rollsBackToSavepoint);
   if (rollsBack !== undefined)
@@ -52,9 +50,10 @@ export function programForms(root: ProgramFacts, catalog: SchemaCatalog): readon
       reason: `${who(defines)} creates or drops a temporary table, so MySQL would log the rows of a failed statement`,
       instead: 'create the table beforehand and empty it with DELETE, or use a WITH clause',
     });
-  const hiding = called.filter(({ hidesErrors }) => hidesErrors);
-  const failing = catalog.settings.hasNativeCascades ? failingCascade(hiding, catalog) : null;
-  if (failing !== null)
+  const handled = called.flatMap(({ hidesErrors, uses }) => (hidesErrors ? uses : []));
+  const failing = failingCascade(handled, catalog);
+  if (failing === null) forms.push(...hidingWriteForms(root, catalog));
+  else
     forms.push({
       kind: 'hidden-cascade-error',
       ...dropped,
@@ -64,19 +63,37 @@ export function programForms(root: ProgramFacts, catalog: SchemaCatalog): readon
   return [...forms, ...changedParentKey(root, catalog)];
 }
 
-/** A table whose indexed expression can fail when a delete of these programs cascades to it. */
-function failingCascade(
-  programs: readonly ProgramFacts[],
+function dropping(program: ProgramFacts): Pick<RefusedForm, 'object' | 'removal'> {
+  return { object: program, removal: `DROP ${program.kind.toUpperCase()} ${tableSql(program)}` };
+}
+
+function hidingWriteForms(program: ProgramFacts, catalog: SchemaCatalog): readonly RefusedForm[] {
+  const found = hidingWrite(program.uses, catalog);
+  return found === null ? [] : [{ kind: 'hidden-cascade-error', ...dropping(program), ...found }];
+}
+
+/** Why a statement or a program with these uses is refused; null if it is not. */
+export function hidingWrite(
+  uses: readonly ObjectUse[],
   catalog: SchemaCatalog,
-): TableFacts | null {
+): Pick<RefusedForm, 'instead' | 'reason'> | null {
+  const hiding = uses.filter(({ hidesError }) => hidesError);
+  const failing = failingCascade(hiding, catalog);
+  if (failing === null) return null;
+  return {
+    reason: `a REPLACE or a joined DELETE can hide an error of an indexed expression in its cascade to ${labelOf(failing)}, and MySQL would not log the deleted rows`,
+    instead: 'use DELETE FROM one table, or INSERT … ON DUPLICATE KEY UPDATE',
+  };
+}
+
+/** A table whose indexed expression can fail when one of these uses cascades a delete to it. */
+function failingCascade(own: readonly ObjectUse[], catalog: SchemaCatalog): TableFacts | null {
+  if (!catalog.settings.hasNativeCascades) return null;
   const cascade = (parent: TableName): readonly TableFacts[] =>
     referencesTo(parent, catalog).flatMap(({ child, key }) =>
       key.onDelete === 'cascade' ? [child] : [],
     );
-  const uses = effectsOf(
-    programs.flatMap((one) => one.uses),
-    catalog,
-  );
+  const uses = effectsOf(own, catalog);
   const children = uses.flatMap((use) => (use.verb === 'delete' ? cascade(use) : []));
   const reached = reachable(children, labelOf, cascade);
   return reached.find((table) => table.indexes.some((index) => canFail(index, table))) ?? null;

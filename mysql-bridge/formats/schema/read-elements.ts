@@ -33,6 +33,7 @@ export interface ElementContext {
 }
 
 export const primaryName = 'PRIMARY';
+export const localeFormat = /%[MWab]/;
 const indexWords = ['primary', 'unique', 'key', 'index', 'fulltext', 'spatial'];
 /** Older versions ignore REFERENCES in the definition of a column. */
 const inlineReferencesSince = 90_000;
@@ -45,6 +46,9 @@ export function readExpression(tokens: Tokens): ExpressionFacts {
   return {
     names: operands.filter(isName).map(lowerName),
     namesDay: calls.includes('dayname') || calls.includes('monthname'),
+    usesLocale:
+      calls.some((name) => name === 'date_format' || name === 'from_unixtime') &&
+      operands.some(({ kind, name }) => kind === 'text' && localeFormat.test(name)),
     isPlain: operands.length === 1 && calls.every((name) => safeFunctions.includes(name)),
   };
 }
@@ -94,6 +98,7 @@ function readColumn([first, ...rest]: Tokens, context: ElementContext): TableEle
     name,
     isNullable: !isNotNull && !isAutoIncrement,
     isText: /char|text|^(?:enum|set)$/.test(rest[0]?.word ?? ''),
+    isTimestamp: isWord(rest[0], 'timestamp'),
     isAutoIncrement,
     expression: generated.length === 0 ? null : readExpression(inParentheses(generated)),
     isVirtual: generated.length > 0 && !hasWord(generated, 'stored'),

@@ -1,5 +1,6 @@
 import { ErrorNumber } from '../protocol/error-numbers.ts';
 import { ddlHeadOf, isWord, nameLength } from '../sql/ddl-objects.ts';
+import { hidesCascadeError } from '../sql/hiding-writes.ts';
 import type { TableName } from '../sql/table-sql.ts';
 import type { ObjectUse, ProgramFacts, ProgramKind, RowEvent } from './catalog.ts';
 import { PreparedStatements } from './prepared-statements.ts';
@@ -61,7 +62,7 @@ export function* readProgram(
   for (const [index, part] of parts.entries()) {
     if (index % sliceParts === sliceParts - 1) yield;
     for (const use of usesIn(part, kind === 'view' ? schema : name.schema))
-      uses.set(`${use.verb}\0${use.schema}\0${use.name}\0${use.columns}`, use);
+      uses.set(`${use.verb}\0${use.schema}\0${use.name}\0${use.columns}\0${use.hidesError}`, use);
     const words = part.map(({ word }) => word).join(' ');
     found.rollsBackToSavepoint ||= /\brollback (?:work )?to /.test(words);
     found.definesTemporaryTable ||= /\b(?:create|drop) temporary /.test(words);
@@ -73,11 +74,11 @@ export function* readProgram(
 }
 
 /** `part` ends with one simple statement, and may begin with the words of compound ones. */
-function usesIn(part: Tokens, schema: string): readonly ObjectUse[] {
+export function usesIn(part: Tokens, schema: string): readonly ObjectUse[] {
   return part.flatMap((token, at): readonly ObjectUse[] => {
     if (!isName(token) || isWord(part[at - 1], '.')) return [];
     if (isWord(token, 'call')) return [{ verb: 'call', ...nameAt(part, at + 1, schema) }];
-    if (isWord(token, 'delete')) return deletes(without(part.slice(at + 1), ...modifiers), schema);
+    if (isWord(token, 'delete')) return deletes(part.slice(at), schema);
     if (isWord(token, 'update') && !isWord(part[at - 1], 'for', 'key'))
       return updates(without(part.slice(at + 1), ...modifiers), schema);
     // INSERT() and REPLACE() are functions.
@@ -92,7 +93,9 @@ function inserts(tokens: Tokens, schema: string): readonly ObjectUse[] {
   const columns = assignments(behind(tokens, 'update')).map(({ column }) => column);
   return [
     { verb: 'insert', ...table },
-    ...(isWord(tokens[0], 'replace') ? [{ verb: 'delete', ...table } as const] : []),
+    ...(isWord(tokens[0], 'replace')
+      ? [{ verb: 'delete', ...table, hidesError: true } as const]
+      : []),
     ...(columns.length > 0 ? [{ verb: 'update', ...table, columns } as const] : []),
   ];
 }
@@ -108,11 +111,13 @@ function updates(tokens: Tokens, schema: string): readonly ObjectUse[] {
 
 /** `DELETE a FROM a JOIN b` and `DELETE FROM a USING a JOIN b` only read `b`. */
 function deletes(tokens: Tokens, schema: string): readonly ObjectUse[] {
-  const all = upTo(without(tokens, 'from'), 'where', 'order', 'limit');
+  const head = upTo(tokens, 'where', 'order', 'limit');
+  const hidesError = hidesCascadeError(head.map(({ word }) => word));
+  const all = without(head.slice(1), ...modifiers, 'from');
   const targets = upTo(all, 'from', 'using').map(lowerName);
   return tablesIn(all, schema)
     .filter(({ labels }) => labels.some((label) => targets.includes(label)))
-    .map(({ table }) => ({ verb: 'delete', ...table }));
+    .map(({ table }) => ({ verb: 'delete', ...table, hidesError }));
 }
 
 /** Each name in a list of tables, and the names by which the statement may refer to it. */

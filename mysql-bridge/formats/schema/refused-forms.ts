@@ -15,7 +15,9 @@ export function refusedForms(
   }
   const program = object.kind === 'view' ? null : catalog.program(object.kind, object);
   if (program === null) return [];
-  return program.kind === 'procedure' ? procedureForms(program) : programForms(program, catalog);
+  return program.kind === 'procedure'
+    ? procedureForms(program, catalog)
+    : programForms(program, catalog);
 }
 
 /** The other tables in which this definition can complete a form. */

@@ -1,5 +1,6 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import {
+  type ColumnFacts,
   type ExpressionFacts,
   type IndexFacts,
   referencesTo,
@@ -97,6 +98,8 @@ function ambiguousUpdate(table: TableFacts, catalog: SchemaCatalog): readonly Re
     },
   ];
   if (table.columns.some(({ name }) => name === 'fts_doc_id')) return form('the column FTS_DOC_ID');
+  if (table.indexes.some((index) => dependsOnWriter(index, table)))
+    return form("an index whose entries depend on the writer's time zone or locale,");
   const isUnique = (names: readonly string[]): boolean =>
     table.indexes.some(
       ({ type, isVisible, columns, expressions }) =>
@@ -109,4 +112,22 @@ function ambiguousUpdate(table: TableFacts, catalog: SchemaCatalog): readonly Re
     ({ key }) => /^(?:cascade|set null)$/.test(key.onUpdate) && !isUnique(key.parentColumns),
   );
   return found ? form(`a cascade to ${found.child.name} from columns that are not unique,`) : [];
+}
+
+/**
+ * A node replaces an update by a delete and an insert, which compute the row's index entries again.
+ * It finds the time zone of the old entries only for a functional index.
+ */
+function dependsOnWriter({ columns, expressions }: IndexFacts, table: TableFacts): boolean {
+  const named = (names: readonly string[]): readonly ColumnFacts[] =>
+    table.columns.filter(({ name }) => names.includes(name));
+  const read = new Set(named([...columns, ...expressions.flatMap(({ names }) => names)]));
+  // The loop also visits what it adds.
+  for (const { expression, isVirtual } of read) {
+    if (expression === null || !isVirtual) continue;
+    const inputs = named(expression.names);
+    if (expression.usesLocale || inputs.some(({ isTimestamp }) => isTimestamp)) return true;
+    for (const input of inputs) read.add(input);
+  }
+  return expressions.some(({ usesLocale }) => usesLocale);
 }

@@ -67,7 +67,8 @@ export async function readTables(
   const columns = byOwner(
     await query(
       `SELECT table_name AS owner, LOWER(column_name) AS name, is_nullable AS is_nullable,
-         character_set_name AS characters, extra AS extra, generation_expression AS expression
+         character_set_name AS characters, data_type AS type, extra AS extra,
+         generation_expression AS expression
        FROM information_schema.columns WHERE ${inTablesSql(batch)}`,
     ),
   );
@@ -84,6 +85,7 @@ export async function readTables(
       name: textOf(row, 'name'),
       isNullable: row['is_nullable'] === 'YES',
       isText: row['characters'] !== null,
+      isTimestamp: textOf(row, 'type') === 'timestamp',
       isAutoIncrement: textOf(row, 'extra').includes('auto_increment'),
       expression: textOf(row, 'expression') === '' ? null : expressionOf(row),
       isVirtual: textOf(row, 'extra').includes('VIRTUAL'),

@@ -19,8 +19,8 @@ const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schem
 
 /** Yields the forms of a few objects at a time, so that the caller can set the pace. */
 export async function* searchForms(query: CatalogQuery): AsyncGenerator<readonly RefusedForm[]> {
-  const suspects = [...(await suspectPrograms(query)), ...(await suspectProcedures(query))];
-  for (const programs of batchesOf(suspects)) yield await formsIn(programs, query);
+  for (const programs of batchesOf(await suspectPrograms(query)))
+    yield await formsIn(programs, query);
   const schemas = await query(
     `SELECT schema_name AS name FROM information_schema.schemata WHERE schema_name NOT IN ${systemSchemas}`,
   );
@@ -47,11 +47,13 @@ export async function formsIn(
 export async function suspectPrograms(query: CatalogQuery): Promise<readonly CatalogObject[]> {
   const has = (body: string, words: string): string =>
     `(${words.replaceAll(/\w+/g, `LOWER(${body}) LIKE '%$&%'`).replaceAll(',', ' OR')})`;
-  const [own, writes] = ['call, rollback, temporary, handler', 'insert, update, delete, replace'];
-  const functions = await query(
-    `SELECT routine_schema AS in_schema, routine_name AS name FROM information_schema.routines
-     WHERE routine_type = 'FUNCTION' AND routine_schema NOT IN ${systemSchemas}
-       AND ${has('routine_definition', `${own}, ${writes}`)}`,
+  const [deletes, writes] = ['delete, replace', 'insert, update'];
+  const own = `call, rollback, temporary, handler, ${deletes}`;
+  const routines = await query(
+    `SELECT routine_schema AS in_schema, routine_name AS name, routine_type AS type
+     FROM information_schema.routines WHERE routine_schema NOT IN ${systemSchemas}
+       AND IF(routine_type = 'FUNCTION', ${has('routine_definition', `${own}, ${writes}`)},
+         ${has('routine_definition', `prepare, ${deletes}`)})`,
   );
   const triggers = await query(
     `SELECT trigger_schema AS in_schema, trigger_name AS name, event_object_table AS owner
@@ -63,24 +65,13 @@ export async function suspectPrograms(query: CatalogQuery): Promise<readonly Cat
     name: textOf(row, column),
   });
   return [
-    ...functions.map((row): CatalogObject => ({ kind: 'function', ...nameOf(row) })),
+    ...routines.map((row): CatalogObject => {
+      return { kind: row['type'] === 'FUNCTION' ? 'function' : 'procedure', ...nameOf(row) };
+    }),
     ...triggers.map((row): CatalogObject => {
       return { kind: 'trigger', ...nameOf(row), firing: { table: nameOf(row, 'owner') } };
     }),
   ];
-}
-
-async function suspectProcedures(query: CatalogQuery): Promise<readonly CatalogObject[]> {
-  const rows = await query(
-    `SELECT routine_schema AS in_schema, routine_name AS name FROM information_schema.routines
-     WHERE routine_type = 'PROCEDURE' AND routine_schema NOT IN ${systemSchemas}
-       AND LOWER(routine_definition) LIKE '%prepare%set%execute%'`,
-  );
-  return rows.map((row) => ({
-    kind: 'procedure',
-    schema: textOf(row, 'in_schema'),
-    name: textOf(row, 'name'),
-  }));
 }
 
 /** The tables without a primary key, and those that mention DAYNAME or MONTHNAME. */

@@ -18,8 +18,14 @@ export async function reviewCommand(
   for (const statement of statements) {
     const text = collectedText(statement, characterSet);
     if (/^use \S/i.test(statement)) schema = readAtOnce(fromUtf8(text)).tokens[1]?.name ?? '';
-    const form = await review.take({ text, schema });
-    if (form !== null) return refusalText(form);
+    const refusal = isWrite(statement)
+      ? await review.judgeWrite({ text, schema })
+      : await review.take({ text, schema }).then((form) => form && refusalText(form));
+    if (refusal !== null) return refusal;
   }
   return null;
+}
+
+export function isWrite(statement: string): boolean {
+  return /^(?:replace|delete) /i.test(statement);
 }

@@ -8,6 +8,8 @@ import {
   type SchemaCatalog,
 } from '../../formats/schema/catalog.ts';
 import { ChangedCatalog } from '../../formats/schema/changed-catalog.ts';
+import { hidingWrite } from '../../formats/schema/program-forms.ts';
+import { usesIn } from '../../formats/schema/read-program.ts';
 import { readStatement, type StatementText } from '../../formats/schema/read-statement.ts';
 import { labelOf, type RefusedForm } from '../../formats/schema/refused-form.ts';
 import { affectedTables, affectsPrograms } from '../../formats/schema/refused-forms.ts';
@@ -55,6 +57,14 @@ export class SchemaReview {
     const added = addedForm(forms, former);
     if (added === null) this.#catalog.absorb(after);
     return added;
+  }
+
+  /** Why this REPLACE or DELETE is refused; null if it may run. */
+  async judgeWrite(text: StatementText): Promise<string | null> {
+    const { tokens, schema } = await paced(readStatement(text));
+    const uses = usesIn(tokens, schema);
+    const found = await this.#server.evaluate(() => hidingWrite(uses, this.#catalog));
+    return found && `this statement is refused: ${found.reason}; ${found.instead}`;
   }
 
   async #affected(after: ChangedCatalog): Promise<readonly CatalogObject[]> {

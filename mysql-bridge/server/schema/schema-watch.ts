@@ -7,13 +7,15 @@ import { labelOf, type RefusedForm, removalText } from '../../formats/schema/ref
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { CatalogQuery } from './catalog-queries.ts';
 import { formsIn, searchForms } from './form-search.ts';
-import { reviewCommand } from './review-command.ts';
+import { isWrite, reviewCommand } from './review-command.ts';
 
 const timeoutMs = scaledDeadline(20_000);
 /** A search goes on for this long in each period of its task, and for at least one step. */
 const searchMsMax = 50;
 /** The status names the forms of so many objects at a time. */
 const objectsMax = 20;
+/** A statement is applied a moment before it is visible, so no verdict is kept for long. */
+const verdictMs = 1000;
 
 export interface SchemaWatchOptions extends CheckReporting {
   /** Opens a connection to the node's own server. */
@@ -37,6 +39,8 @@ export class SchemaWatch {
   /** The values of `appliedStatement` when the latest search and the latest recheck began. */
   #searchedAt: number | null = null;
   #recheckedAt: number | null = null;
+  /** The verdicts on writes, which applications repeat all the time. */
+  #verdicts = { statement: 0, untilMs: 0, known: new Map<string, Promise<string | null>>() };
 
   constructor(options: SchemaWatchOptions) {
     this.#options = options;
@@ -62,7 +66,20 @@ export class SchemaWatch {
   }
 
   review(question: DefinitionQuestion): Promise<string | null> {
-    return reviewCommand(question, queryOn(this.#forReviews));
+    const ask = (): Promise<string | null> => reviewCommand(question, queryOn(this.#forReviews));
+    const { characterSet, schema, statements } = question;
+    if (!statements.every(isWrite)) {
+      this.#verdicts.known.clear();
+      return ask();
+    }
+    const [statement, nowMs] = [
+      this.#options.appliedStatement(),
+      this.#options.clock.monotonicMs(),
+    ];
+    if (statement !== this.#verdicts.statement || nowMs > this.#verdicts.untilMs)
+      this.#verdicts = { statement, untilMs: nowMs + verdictMs, known: new Map() };
+    const key = JSON.stringify([characterSet, schema, statements]);
+    return this.#verdicts.known.getOrInsertComputed(key, ask);
   }
 
   close(): void {

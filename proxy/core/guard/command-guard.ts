@@ -212,7 +212,7 @@ export class CommandGuard {
     const { access, isLocal } = this.#options;
     const statements = run.isLast && hasText(this.#code) ? this.#statements.takeDefinitions() : [];
     if (statements.length === 0 || access !== 'read-write' || isLocal?.() !== true) return null;
-    return { characterSet: this.reading.clientSet, statements };
+    return { characterSet: this.reading.clientSet, schema: this.reading.schema, statements };
   }
 
   /**

@@ -1,5 +1,10 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
+import { localeFormat } from '../../../mysql-bridge/formats/schema/read-elements.ts';
+import {
+  hidesCascadeError,
+  ownCascadesSince,
+} from '../../../mysql-bridge/formats/sql/hiding-writes.ts';
 import {
   type SqlDialect,
   SqlLexer,
@@ -11,6 +16,9 @@ import { type Refusal, refuse } from './refusal.ts';
 import { type GuardContext, Statement } from './statement.ts';
 
 const verbs: ReadonlySet<string> = new Set(['alter', 'create', 'drop', 'prepare', 'rename', 'use']);
+const writeVerbs: ReadonlySet<string> = new Set(['delete', 'replace']);
+/** A REPLACE has named its table before any of these. */
+const replaceEnds = /^(?:\(|partition|select|set|table|values|with)$/;
 const reviewedKinds = /^(?:database|function|index|procedure|schema|tables?|trigger|view)$/;
 /** Only the rows of a CREATE TABLE … SELECT, or one statement of a program, can have more. */
 const partTokensMax = 32 * 1024;
@@ -26,11 +34,14 @@ const tooLongRefusal: Refusal = refuse('PROXY_NOT_REPLICATED', {
 /**
  * Collects the definitions in a command while it streams through, so that the node can review them
  * together with the server's catalog. Each becomes a text in MySQL's default dialect, without
- * comments and values, and with one character for each byte.
+ * comments and values, and with one character for each byte. Before MySQL 9.6, so do the heads of
+ * the writes whose rows MySQL may fail to log.
  */
 export class DefinitionCollector {
   readonly #context: () => GuardContext;
   #statements: string[] = [];
+  /** The writes since the latest other statement. A command can repeat one many times. */
+  readonly #writes = new Set<string>();
   #bytes = 0;
   #definesAnything = false;
   #state: 'between' | 'reading' | 'ignoring' = 'between';
@@ -70,6 +81,7 @@ export class DefinitionCollector {
 
   clear(): void {
     this.#statements = [];
+    this.#writes.clear();
     this.#bytes = 0;
     this.#definesAnything = false;
     this.#forgetStatement();
@@ -81,8 +93,13 @@ export class DefinitionCollector {
       this.#endPart({ isLast: false });
       return;
     }
-    if (this.#state === 'between') this.#state = verbs.has(token.text) ? 'reading' : 'ignoring';
+    if (this.#state === 'between') this.#state = this.#isWanted(token) ? 'reading' : 'ignoring';
     if (!this.isReading || this.refusal !== null) return;
+    if (this.#endsWriteHead(token)) {
+      this.end();
+      this.#state = 'ignoring';
+      return;
+    }
     const text = `${this.#spelled(token, written)} `;
     this.#part.push(token);
     this.#text += text;
@@ -92,6 +109,22 @@ export class DefinitionCollector {
   /** The command has no more tokens. */
   end(): void {
     this.#endPart({ isLast: true });
+  }
+
+  #isWanted({ text }: SqlToken): boolean {
+    if (!writeVerbs.has(text)) return verbs.has(text);
+    return this.#context().dialect.serverVersion < ownCascadesSince;
+  }
+
+  /** Only the tables of a write matter. */
+  #endsWriteHead({ kind, text }: SqlToken): boolean {
+    const part = this.#part;
+    const isKeyword = (kind === 'word' || kind === 'mark') && part.at(-1)?.text !== '.';
+    if (this.#head !== null || !isKeyword) return false;
+    if (part[0]?.text === 'replace') return replaceEnds.test(text);
+    if (part[0]?.text !== 'delete' || text !== 'where') return false;
+    const count = (mark: string): number => part.filter((token) => token.text === mark).length;
+    return count('(') === count(')');
   }
 
   #endPart({ isLast }: { readonly isLast: boolean }): void {
@@ -116,11 +149,24 @@ export class DefinitionCollector {
     const verb = head.word(0);
     this.#forgetStatement();
     if (verb === 'prepare') this.#readPrepared(head.tokens.slice(3));
+    else if (writeVerbs.has(verb)) this.#endWrite(head, text);
     else if (verb === 'use' || (reviewedKinds.test(head.kind) && head.word(1) !== 'temporary')) {
+      this.#writes.clear();
       this.#statements.push(text);
       // The index may be the only key of its table.
       this.#definesAnything ||= verb === 'drop' ? head.kind === 'index' : verb !== 'use';
     }
+  }
+
+  #endWrite(head: Statement, text: string): void {
+    const words = head.tokens.map((_, at) => head.word(at));
+    if (this.#writes.has(text) || !hidesCascadeError(words)) {
+      this.#bytes -= text.length;
+      return;
+    }
+    this.#writes.add(text);
+    this.#statements.push(text);
+    this.#definesAnything = true;
   }
 
   /** Reads the text of `PREPARE name FROM 'text'`. */
@@ -151,6 +197,7 @@ export class DefinitionCollector {
     if (kind === 'word' || kind === 'mark') return written;
     if (kind === 'name' || (kind === 'either' && this.#context().dialect.hasAnsiQuotes))
       return quoteName(written);
+    if (localeFormat.test(written)) return "'%M'";
     return sqlState.test(written) ? `'${written}'` : "''";
   }
 }

@@ -1,4 +1,5 @@
 import { latin1 } from '../../../base/bytes.ts';
+import { ownCascadesSince } from '../../../mysql-bridge/formats/sql/hiding-writes.ts';
 import type { Script } from '../own-statements.ts';
 import { DefinitionCollector } from './definition-collector.ts';
 import { prepareNumbering } from './key-script.ts';
@@ -39,6 +40,7 @@ interface PreparedDdl {
 
 const rememberedMax = 16;
 const ddlPattern = '(alter|create|drop|rename|truncate|grant|revoke)[ \t\r\n]';
+const writePattern = '(delete|replace)[ \t\r\n]';
 
 /** Whether a statement can run, replace or drop a prepared statement. A CALL can do all three. */
 export function isIndirect(statement: Statement): boolean {
@@ -137,7 +139,7 @@ export class IndirectPlans {
 
   *#prepare(prepare: Statement, written: WrittenText): Script {
     const isVariable = prepare.mark(3) === '@';
-    if (isVariable && !(yield* mayHoldDdl(sourceOf(prepare, written)))) return null;
+    if (isVariable && !(yield* mayNeedCheck(prepare, written))) return null;
     const text = yield* preparedBy(prepare, written);
     // The guard and the node have seen a literal already.
     if (isVariable) {
@@ -160,9 +162,12 @@ export class IndirectPlans {
 }
 
 /** A SELECT would change `FOUND_ROWS()`. This sum is out of range if the variable matches. */
-function* mayHoldDdl(variable: string): ScriptSteps<boolean> {
+function* mayNeedCheck(prepare: Statement, written: WrittenText): ScriptSteps<boolean> {
+  const checksWrites = prepare.context.dialect.serverVersion < ownCascadesSince;
+  const pattern = checksWrites ? `${ddlPattern}|${writePattern}` : ddlPattern;
+  const variable = sourceOf(prepare, written);
   const head = `LOWER(CONVERT(LEFT(${variable}, 1000) USING latin1))`;
-  return (yield `DO ~0 + (${head} REGEXP _latin1'${ddlPattern}')`).error !== null;
+  return (yield `DO ~0 + (${head} REGEXP _latin1'${pattern}')`).error !== null;
 }
 
 function preparedName(statement: Statement): string {
