@@ -186,7 +186,7 @@ describe('a cascade that reaches a row whose indexed expression fails', () => {
       'text',
       'DELETE o, p FROM o STRAIGHT_JOIN (SELECT 1 WHERE 1) AS d STRAIGHT_JOIN p WHERE id = 1',
     ],
-    ['driver', 'DELETE FROM o, x USING o STRAIGHT_JOIN p AS x'],
+    ['driver', 'WITH w AS (SELECT 1) DELETE FROM o, x USING o STRAIGHT_JOIN p AS x'],
     ['variable', 'REPLACE INTO `p` (id, n) VALUE (1, 2)'],
   ] as const)('changes no row without logging it: %s, %s', async ([way, sql]) => {
     const { error, isChanged, isLogged } = await outcomeOf(() => ways[way](sql));

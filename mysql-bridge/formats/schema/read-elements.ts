@@ -1,4 +1,5 @@
 import { isWord } from '../sql/ddl-objects.ts';
+import { localeFormat } from '../sql/session-dependence.ts';
 import type {
   ColumnFacts,
   ExpressionFacts,
@@ -33,7 +34,6 @@ export interface ElementContext {
 }
 
 export const primaryName = 'PRIMARY';
-export const localeFormat = /%[MWab]/;
 const indexWords = ['primary', 'unique', 'key', 'index', 'fulltext', 'spatial'];
 /** Older versions ignore REFERENCES in the definition of a column. */
 const inlineReferencesSince = 90_000;

@@ -3,7 +3,7 @@ import { ddlHeadOf, isWord, nameLength } from '../sql/ddl-objects.ts';
 import { hidesCascadeError } from '../sql/hiding-writes.ts';
 import type { TableName } from '../sql/table-sql.ts';
 import type { ObjectUse, ProgramFacts, ProgramKind, RowEvent } from './catalog.ts';
-import { PreparedStatements } from './prepared-statements.ts';
+import { DynamicSql } from './dynamic-sql.ts';
 import {
   behind,
   hasWord,
@@ -58,7 +58,7 @@ export function* readProgram(
   const parts = split(firing === null ? rest : behind(rest, 'row'), ';');
   const uses = new Map<string, ObjectUse>();
   const found = { rollsBackToSavepoint: false, definesTemporaryTable: false, hidesErrors: false };
-  const prepared = new PreparedStatements();
+  const prepared = new DynamicSql();
   for (const [index, part] of parts.entries()) {
     if (index % sliceParts === sliceParts - 1) yield;
     for (const use of usesIn(part, kind === 'view' ? schema : name.schema))

@@ -1,10 +1,10 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
-import { localeFormat } from '../../../mysql-bridge/formats/schema/read-elements.ts';
 import {
   hidesCascadeError,
   ownCascadesSince,
 } from '../../../mysql-bridge/formats/sql/hiding-writes.ts';
+import { localeFormat } from '../../../mysql-bridge/formats/sql/session-dependence.ts';
 import {
   type SqlDialect,
   SqlLexer,
@@ -16,9 +16,11 @@ import { type Refusal, refuse } from './refusal.ts';
 import { type GuardContext, Statement } from './statement.ts';
 
 const verbs: ReadonlySet<string> = new Set(['alter', 'create', 'drop', 'prepare', 'rename', 'use']);
-const writeVerbs: ReadonlySet<string> = new Set(['delete', 'replace']);
+const writeVerbs: ReadonlySet<string> = new Set(['delete', 'replace', 'with']);
 /** A REPLACE has named its table before any of these. */
 const replaceEnds = /^(?:\(|partition|select|set|table|values|with)$/;
+/** The statements that can follow common table expressions. */
+const afterWith = /^(?:delete|select|table|update|values)$/;
 const reviewedKinds = /^(?:database|function|index|procedure|schema|tables?|trigger|view)$/;
 /** Only the rows of a CREATE TABLE … SELECT, or one statement of a program, can have more. */
 const partTokensMax = 32 * 1024;
@@ -48,6 +50,8 @@ export class DefinitionCollector {
   /** The tokens since the latest semicolon. */
   #part: SqlToken[] = [];
   #text = '';
+  /** The number of open brackets. */
+  #depth = 0;
   #head: Statement | null = null;
   #program: ProgramReader | null = null;
 
@@ -97,9 +101,11 @@ export class DefinitionCollector {
     if (!this.isReading || this.refusal !== null) return;
     if (this.#endsWriteHead(token)) {
       this.end();
-      this.#state = 'ignoring';
-      return;
+      this.#state = token.text === 'delete' ? 'reading' : 'ignoring';
+      if (!this.isReading) return;
     }
+    if (token.kind === 'mark')
+      this.#depth += Number(token.text === '(') - Number(token.text === ')');
     const text = `${this.#spelled(token, written)} `;
     this.#part.push(token);
     this.#text += text;
@@ -116,15 +122,14 @@ export class DefinitionCollector {
     return this.#context().dialect.serverVersion < ownCascadesSince;
   }
 
-  /** Only the tables of a write matter. */
+  /** Only the tables of a write matter. A WITH clause ends as if it were a statement of its own. */
   #endsWriteHead({ kind, text }: SqlToken): boolean {
     const part = this.#part;
     const isKeyword = (kind === 'word' || kind === 'mark') && part.at(-1)?.text !== '.';
-    if (this.#head !== null || !isKeyword) return false;
+    if (this.#head !== null || this.#depth > 0 || !isKeyword) return false;
     if (part[0]?.text === 'replace') return replaceEnds.test(text);
-    if (part[0]?.text !== 'delete' || text !== 'where') return false;
-    const count = (mark: string): number => part.filter((token) => token.text === mark).length;
-    return count('(') === count(')');
+    if (part[0]?.text === 'with') return afterWith.test(text);
+    return part[0]?.text === 'delete' && text === 'where';
   }
 
   #endPart({ isLast }: { readonly isLast: boolean }): void {
@@ -189,6 +194,7 @@ export class DefinitionCollector {
     this.#state = 'between';
     this.#part = [];
     this.#text = '';
+    this.#depth = 0;
     this.#head = null;
     this.#program = null;
   }

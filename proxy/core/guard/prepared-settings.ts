@@ -1,4 +1,4 @@
-import { parsingSettings } from '../../../mysql-bridge/formats/schema/prepared-statements.ts';
+import { parsingSettings } from '../../../mysql-bridge/formats/sql/session-dependence.ts';
 import type { Script } from '../own-statements.ts';
 import { refuse } from './refusal.ts';
 import { refusedAnswer, type ScriptSteps } from './script-steps.ts';

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { assert } from '../../../base/assert.ts';
-import { concatBytes, fromLatin1 } from '../../../base/bytes.ts';
+import { concatBytes, fromLatin1, utf8 } from '../../../base/bytes.ts';
 import type { DefinitionQuestion } from '../../../mysql-bridge/formats/protocol/definition-question.ts';
+import { usualDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ProxyClientError } from '../../../proxy/core/client-error.ts';
+import { DefinitionCollector } from '../../../proxy/core/guard/definition-collector.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { greetingConnectionId, modern, query, Response } from './wire.ts';
 
@@ -49,6 +51,7 @@ test.for<readonly [string, readonly string[]]>([
     {
       connectionId: greetingConnectionId,
       characterSet: 'utf8mb4',
+      schema: '',
       statements: statements.map((text) => `${text} `),
     },
   ]);
@@ -73,6 +76,23 @@ test.for([
   "CREATE USER u; INSERT INTO t VALUES ('; CREATE TABLE t (a INT)')",
 ])('%s passes without a review', (sql) => {
   expect(sending(sql).toServer).toEqual(query(sql));
+});
+
+test.for<readonly [string, readonly string[]]>([
+  [
+    "REPLACE INTO s.select VALUES (1, 'a'); REPLACE INTO s.select (a) SELECT 2",
+    ['REPLACE INTO s . select'],
+  ],
+  ['DELETE a FROM a JOIN (TABLE b) c WHERE a.n = 7', ['DELETE a FROM a JOIN ( TABLE b ) c']],
+  ['WITH c AS (SELECT 1) DELETE FROM a USING c, a WHERE 1', ['DELETE FROM a USING c , a']],
+  ['WITH c AS (SELECT 1) SELECT * FROM c; DELETE FROM a WHERE n = 1', []],
+  ['DELETE QUICK IGNORE a FROM a JOIN b', []],
+])('only before MySQL 9.6, the tables of a write are collected from %s', ([sql, heads]) => {
+  const collected = (serverVersion: number): readonly string[] =>
+    DefinitionCollector.of(utf8(sql), { ...usualDialect, serverVersion });
+
+  expect(collected(80_411)).toEqual(heads.map((head) => `${head} `));
+  expect(collected(90_600)).toEqual([]);
 });
 
 test('a node that forwards the session leaves the review to the node of the server', () => {

@@ -1,20 +1,11 @@
 import { isWord } from '../sql/ddl-objects.ts';
+import { parsingSettings } from '../sql/session-dependence.ts';
 import { behind, lowerName, split, type Tokens, upTo } from './token-lists.ts';
-
-/** MySQL parses a statement under these settings, but logs those of its execution. */
-export const parsingSettings: readonly string[] = [
-  'sql_mode',
-  'character_set_client',
-  'collation_connection',
-  'default_collation_for_utf8mb4',
-  'explicit_defaults_for_timestamp',
-  'time_zone',
-];
 
 const writingVerbs = ['alter', 'create', 'insert', 'replace', 'update'];
 
 /** Follows the dynamic SQL of a procedure, in the order of its text. */
-export class PreparedStatements {
+export class DynamicSql {
   /** The first setting that changes between a PREPARE and its EXECUTE. */
   staleSetting: string | null = null;
   readonly #changes: string[] = [];
