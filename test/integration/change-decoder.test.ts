@@ -141,6 +141,21 @@ test.each(['PRIMARY KEY', ''])(
   },
 );
 
+test.each(['PRIMARY KEY', 'UNIQUE'])(
+  'rows that refer to each other are deleted once (id INT %s)',
+  async (key) => {
+    await run(`DROP DATABASE IF EXISTS family; CREATE DATABASE family;
+    CREATE TABLE family.p (id INT ${key}, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE);
+    INSERT INTO family.p VALUES (1, NULL), (2, NULL), (3, 2); UPDATE family.p SET p = 3 WHERE id = 2`);
+    const cursor = await now();
+    await run('DELETE FROM family.p');
+    const logsCascades = Number.parseInt(mysql.installation.version, 10) >= 9;
+    const events = await eventsOf({ cursor, keepsGoing: !logsCascades });
+    const deleted = events.map(({ before }) => before?.['id']);
+    expect(deleted.toSorted()).toEqual(logsCascades ? [1, 2, 3] : [1, 2]);
+  },
+);
+
 test('equal rows that a function deletes with and without foreign key checks all come', async () => {
   await run(`DROP DATABASE IF EXISTS family; CREATE DATABASE family;
     CREATE TABLE family.p (id INT PRIMARY KEY);

@@ -7,6 +7,7 @@ export interface CascadingKey {
   /** The names of columns are in lower case. */
   readonly columns: readonly string[];
   readonly parentColumns: readonly string[];
+  readonly refersToOwnUniqueKey?: boolean;
   readonly onDelete: 'deletes' | 'updates' | 'nothing';
   readonly followsUpdates: boolean;
 }
@@ -20,6 +21,12 @@ export class CascadePaths {
 
   constructor(keys: readonly CascadingKey[]) {
     this.#byParent = Map.groupBy(keys, ({ parent }) => idOf(parent));
+  }
+
+  /** The unique keys of a table to which its own foreign keys refer. */
+  ownTargets(table: TableName): readonly (readonly string[])[] {
+    const keys = this.#byParent.get(idOf(table)) ?? [];
+    return keys.flatMap((key) => (key.refersToOwnUniqueKey === true ? [key.parentColumns] : []));
   }
 
   /** A table comes once for each key through which it is reached. */

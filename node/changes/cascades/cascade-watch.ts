@@ -44,11 +44,20 @@ const warnedMax = 1000;
 
 /** Whether such a row event can have made MySQL change other rows without logging them. */
 export function mayHideCascade(type: number, body: Buffer, tableMap: Buffer): boolean {
-  return (
-    type !== EventType.writeRows &&
-    (tableMap.readUInt16LE(tableFlagsAt) & isReferencedFlag) !== 0 &&
-    (body.readUInt16LE(rowsFlagsAt) & RowsFlag.hasCascadedRows) === 0
-  );
+  return type !== EventType.writeRows && isReferenced(tableMap) && !logsCascades(body);
+}
+
+/** In a cycle of references, a delete cascades back to its own row, which is then logged twice. */
+export function mayMeetCycle(type: number, body: Buffer, tableMap: Buffer): boolean {
+  return type === EventType.deleteRows && isReferenced(tableMap) && logsCascades(body);
+}
+
+function isReferenced(tableMap: Buffer): boolean {
+  return (tableMap.readUInt16LE(tableFlagsAt) & isReferencedFlag) !== 0;
+}
+
+function logsCascades(body: Buffer): boolean {
+  return (body.readUInt16LE(rowsFlagsAt) & RowsFlag.hasCascadedRows) !== 0;
 }
 
 /** False only if the statement certainly leaves all foreign keys, and the names in them, alone. */
@@ -77,6 +86,16 @@ export class CascadeWatch {
     const { keys } = this;
     if (keys === null || keys === 'unreadable' || keys.point.has(id)) return;
     if (mayChangeKeys(statement)) this.keys = null;
+  }
+
+  /** The positions of the unique keys by which the rows of a table refer to each other. */
+  ownKeysOf(map: TableMap): readonly (readonly number[])[] {
+    if (this.keys === null || this.keys === 'unreadable') return [];
+    const names = map.columns.map(({ name }) => name?.toLowerCase());
+    return this.keys.paths
+      .ownTargets(map)
+      .map((columns) => columns.map((name) => names.indexOf(name)))
+      .filter((positions) => !positions.includes(-1));
   }
 
   /** Takes the events for which `mayHideCascade` holds. Throws CHANGES_ROWS_REMOVED. */

@@ -33,7 +33,11 @@ const seesAllSql = `SELECT (SELECT COUNT(*) FROM information_schema.INNODB_FOREI
 
 const keysSql = `SELECT k.TABLE_SCHEMA, k.TABLE_NAME, k.REFERENCED_TABLE_SCHEMA,
     k.REFERENCED_TABLE_NAME, r.DELETE_RULE, r.UPDATE_RULE, JSON_ARRAYAGG(k.COLUMN_NAME),
-    JSON_ARRAYAGG(k.REFERENCED_COLUMN_NAME)
+    JSON_ARRAYAGG(k.REFERENCED_COLUMN_NAME),
+    MIN(IF(k.TABLE_SCHEMA = k.REFERENCED_TABLE_SCHEMA AND k.TABLE_NAME = k.REFERENCED_TABLE_NAME,
+      EXISTS (SELECT 1 FROM information_schema.STATISTICS s WHERE NOT s.NON_UNIQUE
+        AND (s.TABLE_SCHEMA, s.TABLE_NAME, s.COLUMN_NAME)
+          = (k.TABLE_SCHEMA, k.TABLE_NAME, k.REFERENCED_COLUMN_NAME)), 0))
   FROM information_schema.REFERENTIAL_CONSTRAINTS r
   JOIN information_schema.KEY_COLUMN_USAGE k USING (CONSTRAINT_SCHEMA, CONSTRAINT_NAME, TABLE_NAME)
   WHERE k.REFERENCED_TABLE_NAME IS NOT NULL
@@ -86,13 +90,14 @@ async function askPrimary(
 
 function keyOf(row: readonly string[]): CascadingKey {
   const [schema = '', name = '', parentSchema = '', parentName = '', ...details] = row;
-  const [deleteRule, updateRule, columns = '', parentColumns = ''] = details;
+  const [deleteRule, updateRule, columns = '', parentColumns = '', isOwnUnique] = details;
   const setsNull = deleteRule === 'SET NULL' ? 'updates' : 'nothing';
   return {
     child: { schema, name },
     parent: { schema: parentSchema, name: parentName },
     columns: JSON.parse(columns.toLowerCase()),
     parentColumns: JSON.parse(parentColumns.toLowerCase()),
+    refersToOwnUniqueKey: isOwnUnique === '1',
     onDelete: deleteRule === 'CASCADE' ? 'deletes' : setsNull,
     followsUpdates: updateRule === 'CASCADE' || updateRule === 'SET NULL',
   };

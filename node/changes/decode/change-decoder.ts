@@ -16,7 +16,7 @@ import {
 import { parseTableMap, type TableMap } from '../../../mysql-bridge/formats/rows/table-map.ts';
 import { readLoggedSql } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
-import { type CascadeWatch, mayHideCascade } from '../cascades/cascade-watch.ts';
+import { type CascadeWatch, mayHideCascade, mayMeetCycle } from '../cascades/cascade-watch.ts';
 import { cursorText } from '../cursor.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
 import type { EventFormat, TableEvents } from '../event-format.ts';
@@ -184,16 +184,24 @@ export class ChangeDecoder {
     { id }: OpenTransaction,
   ): Generator<KeysWanted> {
     const table = this.#tableOf(body);
-    if (this.#cascades === undefined || !mayHideCascade(type, body, table.body)) return;
-    if (this.#cascades.keys === null) yield { keysFor: this.#choice };
+    if (this.#cascades === undefined) return;
+    const mayHide = mayHideCascade(type, body, table.body);
+    // Without a primary key, only a unique key tells a repeated row from an equal one.
+    const isKeyless = table.events !== null && table.map.key.length === 0;
+    const needsKeys = mayHide || (isKeyless && mayMeetCycle(type, body, table.body));
+    if (needsKeys && this.#cascades.keys === null) yield { keysFor: this.#choice };
+    if (!mayHide) return;
     const event = { id, seen: this.seen, type, map: table.map, body: isCut ? null : body };
     this.#cascades.takeRows(event, this.#choice);
   }
 
   *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
     const op = operations.get(type) ?? 'c';
-    const { columns, events, map } = this.#tableOf(body);
-    const current = transaction.rows.corrected(type, body, map);
+    const { body: mapBody, columns, events, map } = this.#tableOf(body);
+    const ownKeys = mayMeetCycle(type, body, mapBody)
+      ? (this.#cascades?.ownKeysOf(map) ?? [])
+      : null;
+    const current = transaction.rows.corrected(type, body, map, ownKeys);
     const images = new RowImages(current, columns, op === 'u' ? 2 : 1);
     while (images.hasMore && (events === null || transaction.row < transaction.firstNew)) {
       images.write(null);

@@ -15,15 +15,30 @@ export class CurrentRows {
   /** The tables and kinds of the statement's deletes and updates. A cascade makes two or more. */
   readonly #changes = new Set<string>();
 
-  /** Takes each row event of a transaction, without its header and checksum. */
-  corrected(type: number, body: Buffer, { columns, key }: TableMap): Buffer {
+  /**
+   * Takes each row event of a transaction, without its header and checksum. `ownKeys` is null
+   * unless the event may meet a cycle of references. Then it has the table's known unique keys.
+   */
+  corrected(
+    type: number,
+    body: Buffer,
+    { columns, key }: TableMap,
+    ownKeys: readonly (readonly number[])[] | null,
+  ): Buffer {
     const flags = body.readUInt16LE(rowsFlagsAt);
     if (this.#statement === null) this.#changes.clear();
     if (type !== EventType.writeRows) this.#changes.add(`${tableIdOf(body)} ${type}`);
     const stale = this.#statement ?? new StaleRows();
     this.#statement = (flags & RowsFlag.endOfStatement) === 0 ? stale : null;
     const positions = key.map((column) => columns.indexOf(column));
-    const head = { type, flags, tableId: tableIdOf(body), key: positions };
+    const head = {
+      type,
+      flags,
+      tableId: tableIdOf(body),
+      key: positions,
+      uniqueKeys: ownKeys ?? [],
+    };
+    if (ownKeys !== null && key.length + ownKeys.length > 0) stale.watch(head.tableId);
     if (!stale.needs(head)) return body;
     const rows = new EventRows(body, columns, type === EventType.updateRows ? 2 : 1);
     const event = { ...head, rows, mayBeCascaded: () => this.#changes.size > 1 };
