@@ -6,7 +6,11 @@ import {
   rowsFlagsAt,
   tableIdOf,
 } from '../../../mysql-bridge/formats/rows/rows-event.ts';
-import { imagesOf, StaleRows } from '../../../mysql-bridge/formats/rows/stale-rows.ts';
+import {
+  imagesOf,
+  type KeyedRows,
+  StaleRows,
+} from '../../../mysql-bridge/formats/rows/stale-rows.ts';
 import type { TableMap } from '../../../mysql-bridge/formats/rows/table-map.ts';
 
 /** Corrects the rows that MySQL logs as they were before a cascade deleted or changed them. */
@@ -39,7 +43,16 @@ export class CurrentRows {
       uniqueKeys: ownKeys ?? [],
     };
     if (ownKeys !== null && key.length + ownKeys.length > 0) stale.watch(head.tableId);
-    if (!stale.needs(head)) return body;
+    return stale.needs(head) ? this.#rewritten(stale, head, body, columns) : body;
+  }
+
+  #rewritten(
+    stale: StaleRows,
+    head: Omit<KeyedRows, 'mayBeCascaded' | 'rows'>,
+    body: Buffer,
+    columns: TableMap['columns'],
+  ): Buffer {
+    const { type } = head;
     const rows = new EventRows(body, columns, type === EventType.updateRows ? 2 : 1);
     const event = { ...head, rows, mayBeCascaded: () => this.#changes.size > 1 };
     const parts = [rows.head];
