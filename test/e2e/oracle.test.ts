@@ -30,13 +30,13 @@ async function findsOf(...statements: readonly (string | Statement)[]): Promise<
   return (await check(...statements)).finds.map(({ kind }) => kind);
 }
 
-/** Replicas store these two rows in the other order, and a procedure numbers them. */
+/** Replicas store these two rows in the other order, and another session's procedure numbers them. */
 const hiddenNumbering: readonly (string | Statement)[] = [
   'CREATE TABLE t (name TEXT)',
   { sql: "BEGIN; INSERT INTO t VALUES ('ann')", session: 1 },
   "INSERT INTO t VALUES ('bob')",
   { sql: 'COMMIT', session: 1 },
-  'CREATE PROCEDURE p() ALTER TABLE t ADD id SERIAL',
+  { sql: 'CREATE PROCEDURE p() ALTER TABLE t ADD id SERIAL', session: 1 },
   'CALL p()',
 ];
 
