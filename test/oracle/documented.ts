@@ -36,7 +36,7 @@ export const refusals: readonly Refusal[] = [
     subject: 'previous statement',
     cause: /; SELECT ROW_COUNT\(\)/,
   },
-  { code: 'PROXY_NOT_REPLICATED', subject: 'joined DELETE', cause: /\b(?:REPLACE|DELETE) / },
+  { code: 'PROXY_NOT_REPLICATED', subject: 'a joined', cause: /\b(?:REPLACE|DELETE) / },
   // The summary lists these by their messages.
   { code: 'PROXY_NOT_REPLICATED', subject: '', cause: /\b(?:CREATE|ALTER|RENAME|GRANT) /i },
 ];
