@@ -30,7 +30,7 @@ async function findsOf(...statements: readonly (string | Statement)[]): Promise<
   return (await check(...statements)).finds.map(({ kind }) => kind);
 }
 
-/** Replicas store these two rows in the other order, and another session's procedure numbers them. */
+/** Replicas store these rows in the other order, and another session's procedure numbers them. */
 const hiddenNumbering: readonly (string | Statement)[] = [
   'CREATE TABLE t (name TEXT)',
   { sql: "BEGIN; INSERT INTO t VALUES ('ann')", session: 1 },
