@@ -9,6 +9,7 @@ import {
   type SchemaCatalog,
   type TableFacts,
 } from './catalog.ts';
+import { reachable } from './reachable.ts';
 import { addKeySql, isKeyless, labelOf, type RefusedForm } from './refused-form.ts';
 
 // The forms that are found in stored programs. DESIGN.md says what MySQL does with each.
@@ -166,16 +167,4 @@ function effectsOf(
     const written = inView.map((one) => ({ ...one, verb: use.verb, ...columns }));
     return [...inView, ...written, ...fired.flatMap((trigger) => trigger.uses)];
   });
-}
-
-function reachable<Item>(
-  starts: readonly Item[],
-  keyOf: (item: Item) => string,
-  next: (item: Item) => readonly Item[],
-): readonly Item[] {
-  const found = new Map(starts.map((item) => [keyOf(item), item]));
-  // The loop also visits what it adds.
-  for (const item of found.values())
-    for (const one of next(item)) found.getOrInsert(keyOf(one), one);
-  return [...found.values()];
 }

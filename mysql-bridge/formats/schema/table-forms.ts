@@ -7,6 +7,7 @@ import {
   type SchemaCatalog,
   type TableFacts,
 } from './catalog.ts';
+import { reachable } from './reachable.ts';
 import { addKeySql, alterSql, isKeyless, type RefusedForm } from './refused-form.ts';
 
 // The forms that are found in a table. DESIGN.md says what MySQL does with each.
@@ -121,13 +122,12 @@ function ambiguousUpdate(table: TableFacts, catalog: SchemaCatalog): readonly Re
 function dependsOnWriter({ columns, expressions }: IndexFacts, table: TableFacts): boolean {
   const named = (names: readonly string[]): readonly ColumnFacts[] =>
     table.columns.filter(({ name }) => names.includes(name));
-  const read = new Set(named([...columns, ...expressions.flatMap(({ names }) => names)]));
-  // The loop also visits what it adds.
-  for (const { expression, isVirtual } of read) {
-    if (expression === null || !isVirtual) continue;
-    const inputs = named(expression.names);
-    if (expression.usesLocale || inputs.some(({ isTimestamp }) => isTimestamp)) return true;
-    for (const input of inputs) read.add(input);
-  }
-  return expressions.some(({ usesLocale }) => usesLocale);
+  const inputsOf = ({ expression, isVirtual }: ColumnFacts): readonly ColumnFacts[] =>
+    isVirtual ? named(expression?.names ?? []) : [];
+  const indexed = named([...columns, ...expressions.flatMap(({ names }) => names)]);
+  const virtual = reachable(indexed, ({ name }) => name, inputsOf).filter((one) => one.isVirtual);
+  return (
+    [...expressions, ...virtual.map((one) => one.expression)].some((one) => one?.usesLocale) ||
+    virtual.flatMap(inputsOf).some(({ isTimestamp }) => isTimestamp)
+  );
 }

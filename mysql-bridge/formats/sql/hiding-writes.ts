@@ -7,9 +7,7 @@ const modifiers = ['low_priority', 'quick', 'ignore'];
 
 /** `words` are those of a statement before its WHERE, with an empty one for each name. */
 export function hidesCascadeError([verb, ...words]: readonly string[]): boolean {
-  // REPLACE() is a function.
-  if (verb === 'replace') return words[0] !== '(';
-  if (verb !== 'delete') return false;
+  if (verb !== 'delete') return verb === 'replace';
   const at = words.findIndex((word) => !modifiers.includes(word));
   // IGNORE makes the error a warning, and the rows are logged.
   if (words.slice(0, at).includes('ignore')) return false;
