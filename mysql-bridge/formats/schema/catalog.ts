@@ -86,7 +86,7 @@ export interface ProgramFacts extends TableName {
   readonly definesTemporaryTable: boolean;
   /** It has a handler that can hide the error of an expression. */
   readonly hidesErrors: boolean;
-  /** A setting by which MySQL reads a statement, and which it changes after the PREPARE. */
+  /** A setting that it changes between a PREPARE and its EXECUTE, if parsing depends on it. */
   readonly staleSetting: string | null;
 }
 

@@ -36,8 +36,8 @@ const tooLongRefusal: Refusal = refuse('PROXY_NOT_REPLICATED', {
 /**
  * Collects the definitions in a command while it streams through, so that the node can review them
  * together with the server's catalog. Each becomes a text in MySQL's default dialect, without
- * comments and values, and with one character for each byte. Before MySQL 9.6, so do the heads of
- * the writes whose rows MySQL may fail to log.
+ * comments and values, and with one character for each byte. Before MySQL 9.6, it also collects
+ * each REPLACE and joined DELETE, up to the end of its list of tables.
  */
 export class DefinitionCollector {
   readonly #context: () => GuardContext;
