@@ -5,7 +5,8 @@ import { X509Certificate } from 'node:crypto';
 // alone. Node's `allowPartialTrustChain` does not reach its TLS servers, the driver mysql2 or
 // mysqld. All of them read OpenSSL's form "TRUSTED CERTIFICATE", which also ends a chain.
 
-const certificatePattern = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+export const certificatePattern: RegExp =
+  /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** The extended key usage of each side, and the DER of OpenSSL's trust settings for it. */
 const purposes = {

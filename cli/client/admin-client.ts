@@ -1,9 +1,13 @@
 import { scaledDeadline } from '../../base/deadline.ts';
-import { messageOf, OperationalError } from '../../base/errors.ts';
+import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { fetchHttp, type HttpRequest, tlsOfClient } from '../../node/admin/client/http-request.ts';
 import type { ClusterLatency } from '../../node/cluster/status/latency-report.ts';
-import type { ClusterStatus, NodeStatus } from '../../node/cluster/status/node-status.ts';
+import {
+  type ClusterStatus,
+  type NodeStatus,
+  reachedOf,
+} from '../../node/cluster/status/node-status.ts';
 import { valueLines } from '../../node/cluster/status/private-values.ts';
 import {
   isThisMachine,
@@ -12,6 +16,7 @@ import {
   UnauthorizedError,
   verifyNode,
 } from './administrator.ts';
+import { learnNodeFiles, ownAddressOf, trustedNode } from './node-trust.ts';
 
 /** The address of an admin port, and the credentials to use there. */
 export interface AdminAddress {
@@ -22,14 +27,14 @@ export interface AdminAddress {
    * used.
    */
   readonly authorization?: string;
-  /** The CA certificate that verifies the nodes, as PEM. If absent, any certificate is accepted. */
+  /** The content of `--ca-file`; see `trustedNode`. */
   readonly authority?: string;
   /** The node of this host. With its cluster secret, nodes on other hosts need no password. */
   readonly localNode?: NodeOfThisHost;
 }
 
-/** The headers of a request, and its TLS. */
-type Login = Pick<HttpRequest, 'headers' | 'tls'>;
+/** The headers of a request, its TLS, and the address that may be sent them. */
+type Login = Pick<HttpRequest, 'headers' | 'tls'> & { readonly host?: string };
 
 const anonymous: Login = { tls: null };
 const statusTimeoutMs = scaledDeadline(5000);
@@ -40,20 +45,20 @@ export class AdminUnreachableError extends OperationalError {
 
   constructor(address: string, cause: unknown) {
     const reason = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
-    super(
-      'ADMIN_UNREACHABLE',
-      `no node answers at ${address}: ${messageOf(reason)}; is it running?`,
-      {
-        cause,
-        retryable: true,
-      },
-    );
+    const advice = /CERT|UNABLE_TO_VERIFY/.test(codeOf(reason) ?? '')
+      ? "give --ca-file with this cluster's ca.pem, and use a host name that is in the certificate"
+      : 'is it running?';
+    const message = `no node answers at ${address}: ${messageOf(reason)}; ${advice}`;
+    super('ADMIN_UNREACHABLE', message, { cause, retryable: true });
   }
 }
 
 /** The whole cluster as the node at this admin port sees it. */
 export async function fetchCluster(address: AdminAddress): Promise<ClusterStatus> {
-  return (await read(address, '/cluster')) as ClusterStatus;
+  const cluster = (await read(address, '/cluster')) as ClusterStatus;
+  const asked = reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
+  await learnNodeFiles(address.host, asked?.files);
+  return cluster;
 }
 
 /** The same, with the fields that only an administrator gets, if this user can log in as one. */
@@ -88,7 +93,8 @@ export interface AdminQuestion {
 
 /**
  * Sends a request to an admin port. A password is sent only if the node asks for one, and to
- * another machine only over TLS. Rejects with ADMIN_UNREACHABLE or ADMIN_UNAUTHORIZED.
+ * another machine only over verified TLS. Rejects with ADMIN_UNREACHABLE, ADMIN_UNAUTHORIZED or
+ * NODE_UNVERIFIED.
  */
 export async function askNode(
   address: AdminAddress,
@@ -112,26 +118,35 @@ export async function localNodeAt(address: AdminAddress): Promise<NodeOfThisHost
   const response = await send(address, '/status', { timeoutMs: statusTimeoutMs }, anonymous);
   if (!response.ok) return null;
   const { node, clusterId, files } = (await response.json()) as NodeStatus;
+  await learnNodeFiles(address.host, files);
   return files === undefined ? null : { node, clusterId, files };
 }
 
 async function loginAt(address: AdminAddress): Promise<Login> {
-  const { authority, authorization, host } = address;
-  const isHere = await isThisMachine(host);
-  if (authorization !== undefined)
-    return { headers: { authorization }, tls: isHere ? null : tlsOfClient(authority) };
-  const localNode = isHere ? await localNodeAt(address) : (address.localNode ?? null);
+  const { authorization } = address;
+  const own = await ownAddressOf(address.host);
+  if (authorization !== undefined) {
+    const { host, authority } = await trustedNode(
+      own ?? address.host,
+      own === null ? address.authority : null,
+    );
+    const tls = authority === null ? null : tlsOfClient(authority);
+    return { host, headers: { authorization }, tls };
+  }
+  const localNode = own === null ? (address.localNode ?? null) : await localNodeAt(address);
   if (localNode === null) throw new UnauthorizedError('this needs an administrator');
   const login = await secretLogin(localNode);
-  if (isHere) await verifyNode(address, login);
-  return { headers: { authorization: login.authorization }, tls: isHere ? null : login.tls };
+  const headers = { authorization: login.authorization };
+  if (own === null) return { headers, tls: login.tls };
+  await verifyNode({ host: own, port: address.port }, login);
+  return { host: own, headers, tls: null };
 }
 
 async function send(
   { host, port }: AdminAddress,
   path: string,
   { body, timeoutMs, signal }: AdminQuestion,
-  { headers, tls }: Login,
+  login: Login,
 ): Promise<Response> {
   try {
     return await fetchHttp({
@@ -139,9 +154,8 @@ async function send(
       port,
       path,
       body,
-      headers,
       signal: timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs),
-      tls,
+      ...login,
     });
   } catch (cause) {
     throw new AdminUnreachableError(addressText(host, port), cause);

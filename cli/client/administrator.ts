@@ -2,8 +2,7 @@ import { once } from 'node:events';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
-import { hostResolver, lookupHost } from '../../base/host-resolver.ts';
-import { allOwnAddresses } from '../../base/own-addresses.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 import { nodesServerName } from '../../node/admin/admin-tls.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
@@ -13,6 +12,7 @@ import {
   type NodeCredentials,
 } from '../../node/identity/node-credentials.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
+import { ownAddressOf } from './node-trust.ts';
 
 const proofTimeoutMs = scaledDeadline(5000);
 /** The size of the credential cache, which is above the number of nodes in any cluster. */
@@ -83,9 +83,7 @@ async function credentialsFor(
 
 /** The file paths that a node reports are trusted only on that node's own machine. */
 export async function isThisMachine(host: string): Promise<boolean> {
-  const { addresses } = await hostResolver.resolve(host);
-  const address = addresses[0]?.address ?? '';
-  return allOwnAddresses().includes(address) || address.startsWith('127.');
+  return (await ownAddressOf(host)) !== null;
 }
 
 /** The node asks for an administrator. */
@@ -93,7 +91,7 @@ export class UnauthorizedError extends OperationalError {
   override readonly name = 'UnauthorizedError';
 
   constructor(reason: string) {
-    const message = `${reason}: give --password-file FILE with the password of the account administrator, or run this command on a node's host, as the user that runs the node`;
+    const message = `${reason}: give --password-file FILE with the password of the account administrator, and on another host --ca-file ca.pem, or run this command on a node's host, as the user that runs the node`;
     super('ADMIN_UNAUTHORIZED', message);
   }
 }

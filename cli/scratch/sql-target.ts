@@ -1,7 +1,5 @@
-import { connect } from 'node:net';
 import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { lookupHost } from '../../base/host-resolver.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
 
 export interface SqlAddress {
@@ -12,7 +10,7 @@ export interface SqlAddress {
 export interface SqlLogin {
   readonly user: string;
   readonly password: string;
-  /** The CA certificate, as PEM, that verifies the nodes. Null: they are not verified. */
+  /** The content of `--ca-file`; see `trustedNode`. */
   readonly authority: string | null;
 }
 
@@ -36,8 +34,6 @@ export async function connectTo(
       port,
       user,
       password,
-      // While DNS is down, the last known address is used.
-      stream: () => connect({ host, port, lookup: lookupHost, noDelay: true }),
       connectTimeout: connectTimeoutMs,
       ...options,
     },

@@ -192,7 +192,7 @@ export const nodeSchema = z
     admin: z
       .strictObject({
         /** The addresses from which the admin port may be read without a password. */
-        openReads: z.enum(['everywhere', 'loopback']).default('everywhere'),
+        openReads: z.enum(['everywhere', 'loopback']).default('loopback'),
       })
       .readonly()
       .prefault({}),

@@ -8,6 +8,7 @@ export const environment: {
   readonly primaryService: string | undefined;
   readonly kubernetes: { readonly host: string; readonly port: number };
   readonly passwordFile: string | undefined;
+  readonly caFile: string | undefined;
   readonly searchPath: string;
   readonly xdgCacheHome: string | undefined;
 } = {
@@ -23,6 +24,7 @@ export const environment: {
     port: Number(process.env['KUBERNETES_SERVICE_PORT'] || 443),
   },
   passwordFile: process.env['BINRAFT_PASSWORD_FILE'],
+  caFile: process.env['BINRAFT_CA_FILE'] || undefined,
   searchPath: process.env['PATH'] ?? '',
   xdgCacheHome: process.env['XDG_CACHE_HOME'],
 };

@@ -33,7 +33,7 @@ export function withAdminOptions(command: Command): Command {
     )
     .option(
       '--ca-file <file>',
-      "the cluster's ca.pem, to verify the node before the password is sent",
+      "the cluster's ca.pem, needed to send a password to another host (default: BINRAFT_CA_FILE)",
     );
 }
 

@@ -6,6 +6,7 @@ import { messageOf } from '../../../base/errors.ts';
 import { isHost, readAddress } from '../../../base/host.ts';
 import { environment } from '../../../node/config/environment.ts';
 import { readExactPassword } from '../../../node/config/secret-files.ts';
+import { trustedNode } from '../../client/node-trust.ts';
 import type { SqlAddress, SqlTarget } from '../../scratch/sql-target.ts';
 import type { ScratchOptions } from '../../scratch/start-scratch.ts';
 import { askSecret } from '../../shell/standard-streams.ts';
@@ -48,7 +49,10 @@ export function targetOptions(command: Command): Command {
     )
     .option('--user <name>', 'SQL account in your cluster (default: app)')
     .option('--password-file <file>', "file with that account's password (default: ask for it)")
-    .option('--ca-file <file>', "your cluster's ca.pem, to verify the nodes");
+    .option(
+      '--ca-file <file>',
+      "your cluster's ca.pem, needed for other hosts (default: BINRAFT_CA_FILE)",
+    );
 }
 
 export function scratchOptionsOf(given: TargetArguments): ScratchOptions {
@@ -71,6 +75,7 @@ export async function sqlTargetOf(
     command.error('error: --user, --password-file and --ca-file need --cluster');
   }
   const authority = caFile === undefined ? null : readAuthority(caFile, command);
+  for (const { host } of addresses) await trustedNode(host, authority);
   const password =
     passwordFile === undefined
       ? await askSecret(`Password of ${user}: `)

@@ -82,9 +82,7 @@ export async function fetchHttp(request: HttpRequest): Promise<Response> {
   return new Response(body, { status: message.statusCode ?? 0 });
 }
 
-/** TLS that verifies the node against `authority` (PEM). Without one, any certificate passes. */
-export function tlsOfClient(authority: string | undefined): RequestOptions {
-  return authority === undefined
-    ? { rejectUnauthorized: false }
-    : { ca: trustAnchors(authority, 'servers') };
+/** TLS that verifies the node against `authority` (PEM). */
+export function tlsOfClient(authority: string): RequestOptions {
+  return { ca: trustAnchors(authority, 'servers') };
 }

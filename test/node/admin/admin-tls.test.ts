@@ -233,11 +233,9 @@ test('a password for another host is sent only over TLS, to a node that the auth
   const { adminPort: port, transfers } = await serve(await accessOf('n2'));
   const authorization = basicAuthorization('administrator', 'chosen by hand');
   const asked = { path: '/transfer', headers: { authorization }, body: { target: null } };
-  for (const known of [ca, undefined]) {
-    const response = await fetchHttp({ host, port, tls: tlsOfClient(known), ...asked });
-    expect(await response.json()).toMatchObject({ from: 'n2' });
-  }
-  expect(transfers).toEqual([null, null]);
+  const response = await fetchHttp({ host, port, tls: tlsOfClient(ca), ...asked });
+  expect(await response.json()).toMatchObject({ from: 'n2' });
+  expect(transfers).toEqual([null]);
   const other = authorityCertificate(await clusterAuthority('another secret', clusterId));
   await expect(fetchHttp({ host, port, tls: tlsOfClient(other), ...asked })).rejects.toThrow(
     'certificate',
@@ -254,7 +252,7 @@ test('a password for another host is sent only over TLS, to a node that the auth
   const plainPort = await lowPort();
   await once(plain.listen(plainPort, host), 'listening');
   await expect(
-    fetchHttp({ host, port: plainPort, tls: tlsOfClient(undefined), ...asked }),
+    fetchHttp({ host, port: plainPort, tls: tlsOfClient(ca), ...asked }),
   ).rejects.toThrow();
   plain.close();
   expect(received).not.toContain(authorization);
