@@ -1,6 +1,8 @@
 import { counted } from '../../base/counted.ts';
 import { codeOf } from '../../base/errors.ts';
+import { storedTable } from '../../mysql-bridge/formats/sql/table-names.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { hasLowerCaseNames } from '../../mysql-bridge/server/options/option-names.ts';
 import { stretchesOf } from '../../node/backup/backup-layout.ts';
 import { type BackupTransaction, transactionsOf } from '../../node/backup/backup-transactions.ts';
 import { openBackup } from '../../node/backup/open-backup.ts';
@@ -74,10 +76,13 @@ async function findMatches(backup: StoredBackup, search: LogSearch): Promise<Mat
     ({ earliestCommit, latestCommit }) =>
       Date.parse(latestCommit ?? '') >= sinceMs && Date.parse(earliestCommit ?? '') <= untilMs,
   );
+  const isLowerCase = hasLowerCaseNames(backup.identity.serverSettings.at(-1)?.options ?? {});
+  const table = search.table && storedTable(search.table, isLowerCase);
+  const wanted = { ...search, table, isLowerCase };
   const newest: BackupTransaction[] = [];
   let count = 0;
   for await (const one of transactionsBegunIn(backup, overlapping)) {
-    const match = sinceMs <= one.commitMs && one.commitMs <= untilMs ? narrowed(one, search) : null;
+    const match = sinceMs <= one.commitMs && one.commitMs <= untilMs ? narrowed(one, wanted) : null;
     if (match === null) continue;
     count += 1;
     if (newest.push(match) > search.limit) newest.shift();
@@ -100,7 +105,7 @@ async function* transactionsBegunIn(
 /** The transaction with only the changes that match; null if nothing in it does. */
 function narrowed(
   transaction: BackupTransaction,
-  { table, only, rowsMin }: LogSearch,
+  { table, only, rowsMin, isLowerCase }: LogSearch & { readonly isLowerCase: boolean },
 ): BackupTransaction | null {
   const { statement } = transaction;
   const changes = transaction.changes.filter(
@@ -112,6 +117,8 @@ function narrowed(
   );
   const isStatementWanted = only === 'statement' || (only === null && rowsMin === null);
   const hasStatement =
-    statement !== null && isStatementWanted && (table === null || isAbout(statement, table));
+    statement !== null &&
+    isStatementWanted &&
+    (table === null || isAbout(statement, table, isLowerCase));
   return hasStatement || changes.length > 0 ? { ...transaction, changes } : null;
 }

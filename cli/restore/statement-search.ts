@@ -1,5 +1,6 @@
 import { ddlHeadOf, isWord, namedObjects } from '../../mysql-bridge/formats/sql/ddl-objects.ts';
 import { type DdlToken, ddlTokensOfText } from '../../mysql-bridge/formats/sql/statement-tokens.ts';
+import { storedTable } from '../../mysql-bridge/formats/sql/table-names.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { LoggedStatement } from '../../node/backup/backup-transactions.ts';
 
@@ -81,15 +82,24 @@ function asAlterTable({ action, targets, rest }: Meaning): readonly Meaning[] {
   return alter(rest[on + 1], [verb, word('index'), ...targets, ...rest.slice(on + 2)]);
 }
 
-/** Whether a statement names this table or drops its schema. An empty `name` means any table. */
-export function isAbout({ schema, text }: LoggedStatement, table: TableName): boolean {
+/**
+ * Whether a statement names this table or drops its schema. An empty `name` means any table.
+ * `isLowerCase`: the server has `lower_case_table_names`.
+ */
+export function isAbout(
+  { schema, text }: LoggedStatement,
+  table: TableName,
+  isLowerCase: boolean,
+): boolean {
   const tokens = ddlTokensOfText(text);
   const dropsSchema = isWord(tokens[0], 'drop') && ddlHeadOf(tokens)?.kind === 'schema';
-  return namedObjects(tokens, schema).some(
-    (named) =>
-      named.schema.toLowerCase() === table.schema.toLowerCase() &&
-      (dropsSchema || ['', named.table.toLowerCase()].includes(table.name.toLowerCase())),
-  );
+  const wanted = storedTable(table, isLowerCase);
+  return namedObjects(tokens, schema).some((object) => {
+    const named = storedTable({ schema: object.schema, name: object.table }, isLowerCase);
+    return (
+      named.schema === wanted.schema && (dropsSchema || ['', named.name].includes(wanted.name))
+    );
+  });
 }
 
 function isSame(wanted: Term, term: Term, currentSchema: string): boolean {

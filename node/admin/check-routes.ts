@@ -9,10 +9,7 @@ import type {
   CompareReply,
   CompareRequest,
 } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
-import {
-  parseWantedName,
-  type WantedName,
-} from '../../mysql-bridge/consistency/compare/core/wanted-names.ts';
+import { parseWantedName, type WantedName } from '../../mysql-bridge/formats/sql/table-names.ts';
 import { badRequest, type Handler } from './route.ts';
 
 interface Watched {

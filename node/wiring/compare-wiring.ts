@@ -28,11 +28,13 @@ import { RepairTarget } from '../../mysql-bridge/consistency/row-repair/repair-t
 import { SqlRowTransaction } from '../../mysql-bridge/consistency/row-repair/row-transaction.ts';
 import type { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
 import { keptNodes } from '../../mysql-bridge/consistency/verify/verified-state.ts';
+import { storedTable } from '../../mysql-bridge/formats/sql/table-names.ts';
 import type { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { hasLowerCaseNames } from '../../mysql-bridge/server/options/option-names.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { CheckHost } from '../admin/check-routes.ts';
@@ -156,8 +158,10 @@ export class NodeComparison implements CheckHost {
   async check(request: Parameters<CheckHost['check']>[0]): Promise<CheckReport> {
     const { clock } = this.#wiring.world;
     const nodes = this.nodes(request.signal);
+    const isLowerCase = hasLowerCaseNames(this.#wiring.config.mysql.options);
+    const wanted = request.wanted.map((name) => storedTable(name, isLowerCase));
     return await this.#run(request, (onProgress) =>
-      runCheck({ ...request, nodes, clock, onProgress, isBackground: false }),
+      runCheck({ ...request, wanted, nodes, clock, onProgress, isBackground: false }),
     );
   }
 

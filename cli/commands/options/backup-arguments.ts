@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { parseWantedName } from '../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
+import { parseWantedName } from '../../../mysql-bridge/formats/sql/table-names.ts';
 import type { TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { environment } from '../../../node/config/environment.ts';
 import type { MaintenanceOptions } from '../../backup/backup-maintenance.ts';

@@ -75,12 +75,21 @@ test.each([
   ['DROP TABLE other.orders', false],
   ["ALTER TABLE items COMMENT 'orders'", false],
 ])('that %s concerns shop.orders is %s', (text, isRight) => {
-  expect(isAbout({ schema: 'shop', text }, { schema: 'shop', name: 'orders' })).toBe(isRight);
+  expect(isAbout({ schema: 'shop', text }, { schema: 'shop', name: 'orders' }, false)).toBe(
+    isRight,
+  );
 });
 
 test.each(['orders', ''])('an index belongs to the schema of its table: "%s"', (name) => {
   const statement = { schema: 'shop', text: 'CREATE INDEX i ON other.orders (a)' };
 
-  expect(isAbout(statement, { schema: 'other', name })).toBe(true);
-  expect(isAbout(statement, { schema: 'shop', name })).toBe(false);
+  expect(isAbout(statement, { schema: 'other', name }, false)).toBe(true);
+  expect(isAbout(statement, { schema: 'shop', name }, false)).toBe(false);
+});
+
+test.each([true, false])('the case of names is ignored as the server ignores it: %s', (ignores) => {
+  const statement = { schema: 'shop', text: 'TRUNCATE Invoice' };
+
+  expect(isAbout(statement, { schema: 'Shop', name: 'INVOICE' }, ignores)).toBe(ignores);
+  expect(isAbout(statement, { schema: 'shop', name: 'Invoice' }, ignores)).toBe(true);
 });

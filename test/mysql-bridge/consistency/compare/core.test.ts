@@ -1,10 +1,7 @@
 import { expect, test } from 'vitest';
 import { comparableText } from '../../../../mysql-bridge/consistency/compare/core/definition-text.ts';
 import { classifyByMajority } from '../../../../mysql-bridge/consistency/compare/core/divergence.ts';
-import {
-  isWanted,
-  parseWantedName,
-} from '../../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
+import { isWanted } from '../../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
 import {
   type Column,
   hashSql,
@@ -134,18 +131,6 @@ test('the order of grants does not count, but which privilege is on which object
     comparableText('account', lines.map((line) => `GRANT ${line} TO u`).join('\n'));
   expect(grants('A, B (`x`, `y`) ON s', 'C ON t')).toBe(grants('C ON t', 'B (`y`, `x`), A ON s'));
   expect(grants('A, B ON s', 'C, D ON t')).not.toBe(grants('C, B ON s', 'A, D ON t'));
-});
-
-test.for([
-  ['shop', { schema: 'shop', name: null }],
-  ['shop.orders', { schema: 'shop', name: 'orders' }],
-  ['`my.shop`.`a``b`', { schema: 'my.shop', name: 'a`b' }],
-  ['größe.maß', { schema: 'größe', name: 'maß' }],
-  ['a.b.c', null],
-  ['', null],
-  ['`open', null],
-] as const)('the name %s', ([text, name]) => {
-  expect(parseWantedName(text)).toEqual(name);
 });
 
 test('an empty list of names matches every object, and a schema matches all of its objects', () => {
