@@ -25,22 +25,23 @@ const shell = {
 };
 
 try {
-  await untilStopped(shell.clock, async (signal) => {
+  await untilStopped(shell.clock, async (stopped) => {
     const config = readNodeConfig(configFile);
     const backup: NonNullable<NodeConfig['backup']> = JSON.parse(setting);
     const { target, keyFile, keepDays, proveIn, provePort: port } = backup;
     const mysqld = config.mysql.mysqld || (environment.mysqld ?? '');
+    const orphaned = new AbortController();
+    void parent.stopped.then(() => orphaned.abort());
+    const signal = AbortSignal.any([stopped, orphaned.signal]);
     const options = {
-      store: await openStore(target, keyFile === null ? {} : { keyFile }),
+      store: await openStore(target, keyFile === null ? {} : { keyFile }, { ...shell, signal }),
       admin: adminAddressOf(config),
       node: config.node,
       isFollowed: true,
       keepDays: keepDays ?? undefined,
       prove: proverOf(proveIn ?? undefined, { port, mysqld }, shell),
     };
-    const orphaned = new AbortController();
-    void parent.stopped.then(() => orphaned.abort());
-    await runBackup(options, shell, AbortSignal.any([signal, orphaned.signal]));
+    await runBackup(options, shell, signal);
   });
 } catch (thrown) {
   parent.send({ kind: 'fatal', code: codeOf(thrown) ?? 'INTERNAL', message: messageOf(thrown) });

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/server/copy/snapshot-manifest.ts';
@@ -210,6 +211,7 @@ export class BackupWriter {
     const written = this.#identityWritten.then(async () => {
       const identity = { ...this.#identity, ...change(this.#identity) };
       await this.#checkOwner();
+      if (isDeepStrictEqual(identity, this.#identity)) return;
       await putIdentity(this.#store, identity);
       this.#identity = identity;
       this.#segments = this.#segments.filter(({ first }) => first >= identity.oldestPiece);

@@ -9,8 +9,9 @@ import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../base/bytes.ts';
 import { directoryStore } from '../../node/backup/store/directory-store.ts';
 import { withEncryption } from '../../node/backup/store/encrypted-store.ts';
-import { severalAtOnce } from '../../node/backup/store/object-store.ts';
+import { type ObjectStore, severalAtOnce } from '../../node/backup/store/object-store.ts';
 import { s3Store } from '../../node/backup/store/s3-store.ts';
+import { skippingShell, useOnly } from '../node/backup/s3-mock.ts';
 import {
   checkEveryStall,
   gatedStore,
@@ -49,6 +50,11 @@ test('an encrypted store opens only with its key, and refuses a renamed object',
   await expect(withEncryption(bare, 'Key')).rejects.toThrow('another key');
 });
 
+/** MinIO takes any number of writes a second, so the pauses between them are skipped. */
+function openBucket(location: string): Promise<ObjectStore> {
+  return s3Store(location, skippingShell());
+}
+
 const stallsMsMax = 600_000;
 const hasMinio = spawnSync('minio', ['--version']).status === 0;
 
@@ -68,14 +74,14 @@ async function startMinio(): Promise<AsyncDisposable & { port: number; configFil
       stdio: 'ignore',
     },
   );
-  for (const name of Object.keys(process.env))
-    if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
   const configFile = join(directory.path, 'aws-config');
-  vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
-  vi.stubEnv('AWS_CONFIG_FILE', configFile);
-  vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(directory.path, 'aws-credentials'));
-  vi.stubEnv('AWS_ACCESS_KEY_ID', user);
-  vi.stubEnv('AWS_SECRET_ACCESS_KEY', password);
+  useOnly({
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_CONFIG_FILE: configFile,
+    AWS_SHARED_CREDENTIALS_FILE: join(directory.path, 'aws-credentials'),
+    AWS_ACCESS_KEY_ID: user,
+    AWS_SECRET_ACCESS_KEY: password,
+  });
   const stop = async (): Promise<void> => {
     if (minio.pid !== undefined) await killAndAwait(minio.pid);
     directory[Symbol.dispose]();
@@ -90,14 +96,14 @@ test.skipIf(!hasMinio)(
     await using minio = await startMinio();
     const endpoint = `http://localhost:${minio.port}`;
     writeFileSync(minio.configFile, `[default]\nregion = eu-west-3\nendpoint_url = ${endpoint}\n`);
-    const other = await s3Store('s3://backups/shop-2');
+    const other = await openBucket('s3://backups/shop-2');
     await eventually(() => other.list(), 'MinIO answers');
     await severalAtOnce([...Array(1001).keys()], (name) => other.put(String(name), utf8('x')));
 
-    await checkStore(await s3Store('s3://backups/shop/'));
+    await checkStore(await openBucket('s3://backups/shop/'));
 
     expect(await other.list()).toHaveLength(1001);
-    await expect((await s3Store('s3://another')).get('a')).rejects.toMatchObject({
+    await expect((await openBucket('s3://another')).get('a')).rejects.toMatchObject({
       code: 'BACKUP_INTERRUPTED',
     });
 
@@ -118,23 +124,26 @@ test.skipIf(!hasMinio)(
           );
         },
       );
-      incoming.pipe(passed);
+      incoming.pipe(passed.on('error', () => outgoing.destroy()));
     });
     const relayPort = await lowPort();
     await once(relay.listen(relayPort, '127.0.0.1'), 'listening');
     vi.stubEnv('AWS_ENDPOINT_URL_S3', `https://127.0.0.1:${relayPort}`);
     vi.stubEnv('AWS_DEFAULT_REGION', 'eu-west-3');
-    await expect((await s3Store('s3://backups/relayed')).list()).rejects.toThrow('certificate');
+    await expect((await openBucket('s3://backups/relayed')).list()).rejects.toThrow('certificate');
     const bundle = `${minio.configFile}.pem`;
     writeFileSync(bundle, intermediate);
     vi.stubEnv('AWS_CA_BUNDLE', bundle);
-    const relayed = await s3Store('s3://backups/relayed');
-    const bytes = randomBytes(200_000);
+    const relayed = await openBucket('s3://backups/relayed');
+    const bytes = randomBytes(20_000_000);
     await relayed.put('a', bytes);
 
     expect(bytes.equals((await relayed.get('a')) ?? utf8(''))).toBe(true);
     expect(seen).toHaveLength(4);
     expect(seen[0]?.['content-md5']).toBe(createHash('md5').update(bytes).digest('base64'));
+    const writer = await relayed.forWriter(() => Promise.resolve());
+    await writer.put('a', bytes.subarray(1));
+    expect(await relayed.get('a')).toHaveLength(bytes.length - 1);
     relay.closeAllConnections();
   },
 );
@@ -145,10 +154,10 @@ test.skipIf(!hasMinio)(
     await using minio = await startMinio();
     const endpoint = `http://localhost:${minio.port}`;
     writeFileSync(minio.configFile, `[default]\nregion = eu-west-3\nendpoint_url = ${endpoint}\n`);
-    await eventually(async () => (await s3Store('s3://backups')).list(), 'MinIO answers');
+    await eventually(async () => (await openBucket('s3://backups')).list(), 'MinIO answers');
     const [plan = []] = successorPlans;
     await checkEveryStall(
-      (stallAt) => async (gate) => gatedStore(await s3Store(`s3://backups/${stallAt}`), gate),
+      (stallAt) => async (gate) => gatedStore(await openBucket(`s3://backups/${stallAt}`), gate),
       { plan, successorSteps: 3 },
     );
   },

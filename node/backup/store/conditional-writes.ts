@@ -11,9 +11,11 @@ export type ObjectVersion = string | null;
 export type ConditionalOutcome =
   | { readonly kind: 'written'; readonly version: ObjectVersion }
   /** `unsupported` means that the store has no conditional writes. */
-  | { readonly kind: 'refused' | 'unsupported' };
+  | { readonly kind: 'refused' | 'unsupported' }
+  /** It was refused after an attempt that may have succeeded. */
+  | { readonly kind: 'unknown' };
 
-export interface VersionedObjects extends Pick<ObjectStore, 'location' | 'put'> {
+export interface VersionedObjects extends Pick<ObjectStore, 'location' | 'get' | 'put'> {
   versionOf(name: string): Promise<ObjectVersion>;
   putIf(name: string, bytes: Uint8Array, expected: ObjectVersion): Promise<ConditionalOutcome>;
 }
@@ -47,7 +49,12 @@ export function conditionalPut(
         return true;
       }
       const found = await objects.versionOf(name);
+      const isWritten = outcome.kind === 'unknown' && (await holds(objects, name, bytes));
       await checkOwner(name);
+      if (isWritten) {
+        remember(name, found);
+        return true;
+      }
       baselessRefusals += Number(found === expected);
       if (outcome.kind === 'unsupported' || baselessRefusals === attemptsMax - 1) return false;
       expected = found;
@@ -61,4 +68,9 @@ export function conditionalPut(
     hasConditions = false;
     await objects.put(name, bytes);
   };
+}
+
+async function holds(objects: VersionedObjects, name: string, bytes: Uint8Array): Promise<boolean> {
+  const stored = await objects.get(name);
+  return stored !== null && Buffer.compare(stored, bytes) === 0;
 }

@@ -7,6 +7,8 @@ export interface ObjectStore {
   readonly location: string;
   /** The names of an encrypted store's two key records, where they are damaged or missing. */
   readonly lostKeyRecords?: { readonly original: string | null; readonly duplicate: string | null };
+  /** Why the store keeps its user waiting; null if it does not. */
+  waitText?(): string | null;
   list(): Promise<readonly string[]>;
   /** Returns null if the object does not exist. */
   get(name: string): Promise<Uint8Array | null>;
@@ -24,16 +26,17 @@ export interface ObjectStore {
 /** Rejects if the writer may no longer replace this object. */
 export type OwnerCheck = (name: string) => Promise<void>;
 
-/** Turns any failure of `act` into BACKUP_INTERRUPTED, with the message "cannot `what`". */
-export async function atStore<Result>(what: string, act: () => Promise<Result>): Promise<Result> {
+/** Turns a failure of `act` into BACKUP_INTERRUPTED, with the message "cannot `what`". */
+export async function atStore<Result>(
+  what: string,
+  act: () => Promise<Result>,
+  reasonOf = (thrown: unknown): string | undefined => messageOf(thrown) || codeOf(thrown),
+): Promise<Result> {
   try {
     return await act();
   } catch (cause) {
-    throw new BackupError(
-      'BACKUP_INTERRUPTED',
-      `cannot ${what}: ${messageOf(cause) || codeOf(cause)}`,
-      cause,
-    );
+    if (cause instanceof BackupError) throw cause;
+    throw new BackupError('BACKUP_INTERRUPTED', `cannot ${what}: ${reasonOf(cause)}`, cause);
   }
 }
 

@@ -1,27 +1,24 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import {
   DeleteObjectCommand,
   GetObjectCommand,
   HeadObjectCommand,
+  ListObjectsV2Command,
   NoSuchKey,
   NotFound,
   PutObjectCommand,
-  type PutObjectCommandInput,
-  paginateListObjectsV2,
-  S3Client,
+  type S3Client,
   S3ServiceException,
 } from '@aws-sdk/client-s3';
-import { loadConfig } from '@smithy/core/config';
-import { trustAnchors } from '../../../base/trust-anchors.ts';
-import type { ConditionalOutcome, VersionedObjects } from './conditional-writes.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { ConditionalOutcome, ObjectVersion } from './conditional-writes.ts';
 import { conditionalPut } from './conditional-writes.ts';
-import type { ObjectStore } from './object-store.ts';
+import type { ObjectStore, OwnerCheck } from './object-store.ts';
 import { atStore } from './object-store.ts';
+import { openS3Client } from './s3-client.ts';
+import { patientRetries, reasonOf, rewriteMs, statusOf } from './s3-retries.ts';
+import { type StoreShell, StoreWait } from './store-wait.ts';
 
-const timeouts = { connectionTimeout: 10_000, socketTimeout: 60_000 };
-/** The SDK repeats a request, but not a download that breaks after its headers. */
-const downloadAttempts = 4;
 /** Stores without conditional writes refuse the header with one of these errors. */
 const unsupportedErrors: readonly string[] = [
   'NotImplemented',
@@ -29,144 +26,225 @@ const unsupportedErrors: readonly string[] = [
   'InvalidRequest',
 ];
 
-interface ObjectAddress {
-  readonly Bucket: string;
-  readonly Key: string;
-}
-
-/** `s3://BUCKET/PREFIX`, with the credentials and settings that the AWS CLI would use. */
-export async function s3Store(location: string): Promise<ObjectStore> {
-  const [bucket = '', ...path] = location.slice('s3://'.length).split('/').filter(Boolean);
-  const prefix = path.map((part) => `${part}/`).join('');
-  const client = await atStore(`read the AWS settings for ${location}`, openClient);
-  const at = (name: string): ObjectAddress => ({
-    Bucket: bucket,
-    Key: prefix + name,
-  });
-  const versioned = versionedObjects(client, { location, at });
-  const store: ObjectStore = {
+/** `s3://BUCKET/PREFIX`. `silenceMs` is the time after which a stalled request is repeated. */
+export async function s3Store(
+  location: string,
+  shell: StoreShell,
+  silenceMs = 60_000,
+): Promise<ObjectStore> {
+  const wait = new StoreWait(location, shell);
+  const client = await atStore(`read the AWS settings for ${location}`, () =>
+    openS3Client({ retryStrategy: patientRetries(wait, shell), silenceMs }),
+  );
+  const bucket = new Bucket(location, { client, wait, clock: shell.clock });
+  const storeFor = (checkOwner: OwnerCheck): ObjectStore => ({
     location,
-    list: () =>
-      atStore(`list ${location}`, async () => {
-        const pages = await Array.fromAsync(
-          paginateListObjectsV2({ client }, { Bucket: bucket, Prefix: prefix }),
-        );
-        const keys = pages.flatMap((page) => page.Contents ?? []).map((object) => object.Key ?? '');
-        return keys.map((key) => key.slice(prefix.length)).filter(Boolean);
-      }),
-    get: (name) => atStore(`read ${name} in ${location}`, () => download(client, at(name))),
-    put: versioned.put,
-    remove: async (name) => {
-      await atStore(`remove ${name} in ${location}`, () =>
-        client.send(new DeleteObjectCommand(at(name))),
+    waitText: () => wait.text,
+    list: () => bucket.list(),
+    get: (name) => bucket.get(name),
+    put: (name, bytes) => bucket.put(name, bytes, checkOwner),
+    remove: (name) => bucket.remove(name, checkOwner),
+    forWriter: (check) => {
+      const store = storeFor(check);
+      const put = conditionalPut(
+        {
+          ...store,
+          versionOf: (name) => bucket.versionOf(name),
+          putIf: (name, bytes, expected) => bucket.putIf(name, bytes, expected, check),
+        },
+        check,
       );
+      return Promise.resolve({ ...store, put });
     },
-    forWriter: (checkOwner) =>
-      Promise.resolve({ ...store, put: conditionalPut(versioned, checkOwner) }),
-  };
-  return store;
+  });
+  return storeFor(() => Promise.resolve());
 }
 
-function versionedObjects(
-  client: S3Client,
-  { location, at }: { readonly location: string; readonly at: (name: string) => ObjectAddress },
-): VersionedObjects {
-  // Every S3-compatible store verifies this checksum, and buckets with Object Lock demand one.
-  const upload = (name: string, bytes: Uint8Array): PutObjectCommandInput => ({
-    ...at(name),
-    Body: bytes,
-    ContentMD5: createHash('md5').update(bytes).digest('base64'),
-  });
-  return {
-    location,
-    put: (name, bytes) =>
-      atStore(`write to ${location}`, async () => {
-        await client.send(new PutObjectCommand(upload(name, bytes)));
+interface BucketParts {
+  readonly client: S3Client;
+  readonly wait: StoreWait;
+  readonly clock: Clock;
+}
+
+/** A middleware at this step runs once for each attempt. */
+const eachAttempt = { step: 'finalizeRequest', priority: 'low' } as const;
+
+/** An object has changed since an attempt to write it, perhaps by that attempt. */
+class ChangedError extends Error {}
+
+/**
+ * The requests for the objects below a prefix. A change can be repeated minutes later, and many
+ * stores ignore conditions, so the owner is checked again before each repetition.
+ */
+class Bucket {
+  readonly #location: string;
+  readonly #name: string;
+  readonly #prefix: string;
+  readonly #parts: BucketParts;
+  /** When the objects that were written in the last second may be written again. */
+  readonly #writableMs = new Map<string, number>();
+
+  constructor(location: string, parts: BucketParts) {
+    const [name = '', ...path] = location.slice('s3://'.length).split('/').filter(Boolean);
+    this.#location = location;
+    this.#name = name;
+    this.#prefix = path.map((part) => `${part}/`).join('');
+    this.#parts = parts;
+  }
+
+  async list(): Promise<readonly string[]> {
+    const names: string[] = [];
+    let next: string | undefined;
+    do {
+      const input = { Bucket: this.#name, Prefix: this.#prefix, ContinuationToken: next };
+      const page = await this.#request(`list ${this.#location}`, (client, options) =>
+        client.send(new ListObjectsV2Command(input), options),
+      );
+      for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(this.#prefix.length));
+      next = page.NextContinuationToken;
+    } while (next);
+    return names.filter(Boolean);
+  }
+
+  get(name: string): Promise<Uint8Array | null> {
+    const command = new GetObjectCommand(this.#at(name));
+    let bytes: Uint8Array | undefined;
+    // The body is read within the attempt, so that the SDK repeats a download that breaks.
+    command.middlewareStack.add(
+      (next) => async (input) => {
+        const answer = await next(input);
+        bytes = await answer.output.Body?.transformToByteArray();
+        return answer;
+      },
+      eachAttempt,
+    );
+    return this.#request(`read ${name} in ${this.#location}`, (client, options) =>
+      client.send(command, options).then(() => bytes ?? new Uint8Array(0), nullIf(NoSuchKey)),
+    );
+  }
+
+  versionOf(name: string): Promise<ObjectVersion> {
+    return this.#request(`read ${name} in ${this.#location}`, (client, options) =>
+      client
+        .send(new HeadObjectCommand(this.#at(name)), options)
+        .then(({ ETag = null }) => ETag, nullIf(NotFound)),
+    );
+  }
+
+  async put(name: string, bytes: Uint8Array, checkOwner: OwnerCheck): Promise<void> {
+    const command = new PutObjectCommand(this.#upload(name, bytes));
+    command.middlewareStack.add(
+      beforeRetry(() => checkOwner(name)),
+      eachAttempt,
+    );
+    await this.#untilWritable(name);
+    await this.#request(`write to ${this.#location}`, (client, options) =>
+      client.send(command, options),
+    );
+    this.#wrote(name);
+  }
+
+  async putIf(
+    name: string,
+    bytes: Uint8Array,
+    expected: ObjectVersion,
+    checkOwner: OwnerCheck,
+  ): Promise<ConditionalOutcome> {
+    const condition = expected === null ? { IfNoneMatch: '*' } : { IfMatch: expected };
+    const command = new PutObjectCommand({ ...this.#upload(name, bytes), ...condition });
+    // A store that refuses a large upload may close the connection before its answer is read.
+    const checkUnchanged = async (): Promise<void> => {
+      if ((await this.versionOf(name)) !== expected) throw new ChangedError();
+      await checkOwner(name);
+    };
+    command.middlewareStack.add(beforeRetry(checkUnchanged), eachAttempt);
+    await this.#untilWritable(name);
+    const outcome = await this.#request(`write to ${this.#location}`, (client, options) =>
+      client
+        .send(command, options)
+        .then(({ ETag = null }) => ({ kind: 'written', version: ETag }) as const, refusalOf),
+    );
+    if (outcome.kind === 'written' || outcome.kind === 'unknown') this.#wrote(name);
+    return outcome;
+  }
+
+  async remove(name: string, checkOwner: OwnerCheck): Promise<void> {
+    const command = new DeleteObjectCommand(this.#at(name));
+    command.middlewareStack.add(
+      beforeRetry(() => checkOwner(name)),
+      eachAttempt,
+    );
+    await this.#request(`remove ${name} in ${this.#location}`, (client, options) =>
+      client.send(command, options).catch((thrown: Error) => {
+        // Unlike Amazon's store, GCS says so if the object does not exist.
+        if (statusOf(thrown) !== 404 || thrown.name === 'NoSuchBucket') throw thrown;
       }),
-    putIf: (name, bytes, expected) =>
-      atStore(`write to ${location}`, () => {
-        const condition = expected === null ? { IfNoneMatch: '*' } : { IfMatch: expected };
-        return client
-          .send(new PutObjectCommand({ ...upload(name, bytes), ...condition }))
-          .then(({ ETag = null }) => ({ kind: 'written', version: ETag }) as const, refusalOf);
-      }),
-    versionOf: (name) =>
-      atStore(`read ${name} in ${location}`, async () => {
-        const head = await client.send(new HeadObjectCommand(at(name))).catch((thrown: unknown) => {
-          if (thrown instanceof NotFound) return null;
-          throw thrown;
-        });
-        return head?.ETag ?? null;
-      }),
+    );
+  }
+
+  #request<Result>(
+    what: string,
+    send: (client: S3Client, options: { readonly abortSignal: AbortSignal }) => Promise<Result>,
+  ): Promise<Result> {
+    const { client, wait } = this.#parts;
+    return atStore(
+      what,
+      () => wait.during((abortSignal) => send(client, { abortSignal })),
+      reasonOf,
+    );
+  }
+
+  #at(name: string): { readonly Bucket: string; readonly Key: string } {
+    return { Bucket: this.#name, Key: this.#prefix + name };
+  }
+
+  #upload(name: string, bytes: Uint8Array): PutObjectCommand['input'] {
+    // Every S3-compatible store verifies this checksum, and buckets with Object Lock demand one.
+    const ContentMD5 = createHash('md5').update(bytes).digest('base64');
+    return { ...this.#at(name), Body: bytes, ContentMD5 };
+  }
+
+  async #untilWritable(name: string): Promise<void> {
+    const { clock } = this.#parts;
+    const leftMs = (this.#writableMs.get(name) ?? 0) - clock.monotonicMs();
+    if (leftMs > 0) await clock.delay(Math.ceil(leftMs));
+  }
+
+  #wrote(name: string): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    for (const [other, atMs] of this.#writableMs) if (atMs <= nowMs) this.#writableMs.delete(other);
+    this.#writableMs.set(name, nowMs + rewriteMs);
+  }
+}
+
+type Handler<Input, Output> = (input: Input) => Promise<Output>;
+
+/** A middleware for one request, which awaits `check` before every attempt but the first. */
+function beforeRetry(
+  check: () => Promise<void>,
+): <Input, Output>(next: Handler<Input, Output>) => Handler<Input, Output> {
+  let isRetry = false;
+  return (next) => async (input) => {
+    if (isRetry) await check();
+    isRetry = true;
+    return await next(input);
+  };
+}
+
+function nullIf(missing: typeof NoSuchKey | typeof NotFound): (thrown: unknown) => null {
+  return (thrown) => {
+    if (thrown instanceof missing) return null;
+    throw thrown;
   };
 }
 
 /** Classifies the failure of a conditional write, and rethrows any unrelated error. */
 function refusalOf(thrown: unknown): ConditionalOutcome {
+  if (thrown instanceof ChangedError) return { kind: 'unknown' };
   if (!(thrown instanceof S3ServiceException)) throw thrown;
-  const status = thrown.$metadata.httpStatusCode;
-  if (status === 412 || status === 409 || thrown.name === 'NoSuchKey') return { kind: 'refused' };
+  const { httpStatusCode: status, attempts = 1 } = thrown.$metadata;
+  if (status === 412 || status === 409 || thrown.name === 'NoSuchKey')
+    return { kind: attempts > 1 ? 'unknown' : 'refused' };
   if (status === 501 || unsupportedErrors.includes(thrown.name)) return { kind: 'unsupported' };
   throw thrown;
-}
-
-async function openClient(): Promise<S3Client> {
-  const region = await setting(['AWS_REGION', 'AWS_DEFAULT_REGION'], 'region');
-  const authorityFile = await setting(['AWS_CA_BUNDLE'], 'ca_bundle');
-  const options = {
-    region: region || 'us-east-1',
-    followRegionRedirects: true,
-    requestHandler: {
-      ...timeouts,
-      ...(authorityFile !== '' && {
-        httpsAgent: { ca: trustAnchors(await readFile(authorityFile, 'utf8'), 'servers') },
-      }),
-    },
-    // Many other stores refuse the newer checksums.
-    requestChecksumCalculation: 'WHEN_REQUIRED',
-    responseChecksumValidation: 'WHEN_REQUIRED',
-  } as const;
-  const style = await setting(['AWS_S3_ADDRESSING_STYLE'], 's3.addressing_style');
-  if (!['', 'auto', 'path', 'virtual'].includes(style))
-    throw new Error(`the addressing style of S3 must be auto, path or virtual, and not ${style}`);
-  // The SDK finds a configured endpoint itself. Such a store seldom has a host name per bucket.
-  const { endpointProvider } = new S3Client(options).config;
-  return new S3Client({
-    ...options,
-    endpointProvider: (parameters, context) =>
-      endpointProvider(
-        {
-          ...parameters,
-          ForcePathStyle:
-            style === 'path' || (style !== 'virtual' && parameters.Endpoint !== undefined),
-        },
-        context,
-      ),
-  });
-}
-
-/**
- * The first of these environment variables, or the key in the AWS profile; empty if none is set.
- */
-function setting(variables: readonly string[], key: string): Promise<string> {
-  return loadConfig({
-    environmentVariableSelector: (values) => variables.map((name) => values[name]).find(Boolean),
-    configFileSelector: (profile) => profile[key],
-    default: '',
-  })();
-}
-
-async function download(client: S3Client, object: ObjectAddress): Promise<Uint8Array | null> {
-  for (let attempt = 1; ; attempt += 1) {
-    const answer = await client.send(new GetObjectCommand(object)).catch((thrown: unknown) => {
-      if (thrown instanceof NoSuchKey) return null;
-      throw thrown;
-    });
-    if (answer === null) return null;
-    try {
-      return (await answer.Body?.transformToByteArray()) ?? new Uint8Array(0);
-    } catch (thrown) {
-      if (attempt === downloadAttempts) throw thrown;
-    }
-  }
 }

@@ -21,6 +21,7 @@ export function memoryStore(
   };
   const versioned = adapt({
     location: 'memory',
+    get: (name) => Promise.resolve(objects.get(name)?.slice() ?? null),
     put: (name, bytes) => Promise.resolve(void objects.set(name, Uint8Array.from(bytes))),
     versionOf: (name) => Promise.resolve(versionOf(name)),
     putIf: (name, bytes, expected) => {
@@ -32,7 +33,7 @@ export function memoryStore(
   const store: ObjectStore = {
     location: 'memory',
     list: () => Promise.resolve([...objects.keys()]),
-    get: (name) => Promise.resolve(objects.get(name)?.slice() ?? null),
+    get: versioned.get,
     put: versioned.put,
     remove: (name) => Promise.resolve(void objects.delete(name)),
     forWriter: (checkOwner) =>

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { s3Store } from '../../../node/backup/store/s3-store.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { skippingShell, useOnly } from './s3-mock.ts';
 
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -38,9 +39,9 @@ test.each([
     AWS_ENDPOINT_URL_S3: `http://localhost:${(server.address() as AddressInfo).port}`,
     AWS_S3_ADDRESSING_STYLE: style,
   };
-  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+  useOnly(variables);
 
-  const store = await s3Store('s3://backups/shop');
+  const store = await s3Store('s3://backups/shop', skippingShell());
 
   expect(Buffer.from((await store.get('a')) ?? []).toString()).toBe(expected);
 });
