@@ -15,7 +15,7 @@ export interface StoreShell {
   readonly clock: Clock;
   readonly terminal: { line(text: string): void };
   /** Ends every wait. A store that answers stays usable, so that a backup can save its end. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export class StoreWait {
