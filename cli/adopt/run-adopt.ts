@@ -142,7 +142,7 @@ function conclude(
   terminal.line(foundedLines(founder, options, host.installation).join('\n'));
   if (position !== null)
     terminal.line(
-      `Then, to bring the source's later writes: ${asTyped('binraft import')} ${server} --follow --until-cutover`,
+      `Then, to bring the source's later writes: ${asTyped('binraft import')} ${server} --follow`,
     );
   if (missing.length === 0) return;
   report.findings(missing, 'Not adopted');

@@ -190,9 +190,10 @@ class ReadViews {
   /** Definitions are not part of a view, so one counts if it is the same before and after. */
   async definitions(): Promise<readonly ObjectDigest[]> {
     const node = await this.#begin();
-    const before = await node.ask('objects', { wanted: [] });
+    const everything = { wanted: [], hasLibraries: true };
+    const before = await node.ask('objects', everything);
     const view = await this.#openView(node);
-    const { objects } = await node.ask('objects', { wanted: [] });
+    const { objects } = await node.ask('objects', everything);
     const textOf = ({ digest, canonical }: ObjectDigest): string => `${digest} ${canonical?.exact}`;
     const digests = new Map(before.objects.map((one) => [objectKey(one), textOf(one)]));
     for (const one of objects)

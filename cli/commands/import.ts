@@ -18,7 +18,6 @@ interface ImportArguments extends SslArguments {
   readonly check: boolean;
   readonly force: boolean;
   readonly follow: boolean;
-  readonly untilCutover?: true;
 }
 
 export function addImport(program: Command, { terminal, clock }: CommandShell): void {
@@ -41,7 +40,7 @@ export function addImport(program: Command, { terminal, clock }: CommandShell): 
     .option('--force', 'import the rest when something cannot be imported', false)
     .option('--follow', 'apply later changes too, until the cutover', false)
     .addOption(
-      new Option('--until-cutover', 'follow even if the source becomes read-only').implies({
+      new Option('--until-cutover', 'the same as --follow').implies({
         follow: true,
       }),
     )
@@ -81,7 +80,6 @@ async function importCommand(
       isCheck: options.check,
       isForced: options.force,
       isFollowing: options.follow,
-      waitsForCutover: options.untilCutover === true,
       characterSet,
     },
     {

@@ -1,3 +1,4 @@
+import { storedName } from '../../mysql-bridge/formats/sql/table-names.ts';
 import type { ClusterSchemas, SchemaObject } from './cluster-schemas.ts';
 import type { SchemaUse } from './core/input-survey.ts';
 import type { ImportPlanner } from './core/planner.ts';
@@ -89,5 +90,5 @@ function tablesOf(objects: readonly SchemaObject[] | null): readonly SchemaObjec
 }
 
 function folded(name: string, { ignoresCase }: TargetCheck): string {
-  return ignoresCase ? name.toLowerCase() : name;
+  return storedName(name, ignoresCase);
 }

@@ -16,7 +16,7 @@ export interface ImportTarget {
   readonly port: number;
   readonly user: string;
   readonly password: string;
-  /** The CA certificate, as PEM, that verifies the node. Null: the node is not verified. */
+  /** The content of `--ca-file`; see `trustedNode`. */
   readonly authority: string | null;
   /** The node's `node.yaml`, if it is on this machine. */
   readonly configFile?: string | null;

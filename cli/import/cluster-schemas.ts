@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { quoteName } from '../../base/quote-name.ts';
 import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
+import { schemaObjectsSql } from '../../mysql-bridge/formats/sql/object-kinds.ts';
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { objectLabel } from './core/statement-target.ts';
 
-/** A table, view, trigger, procedure, function or event. */
+/** An object of one of the `schemaObjectKinds`. */
 export interface SchemaObject {
   readonly kind: string;
   readonly name: string;
@@ -29,15 +30,9 @@ export class ClusterSchemas {
     );
     if (found.length === 0) return null;
     const objects: SchemaObject[] = [];
-    for (const query of [
-      "IF(table_type = 'VIEW', 'view', 'table') AS kind, table_name AS name FROM information_schema.tables WHERE table_schema",
-      "'trigger' AS kind, trigger_name AS name FROM information_schema.triggers WHERE trigger_schema",
-      'routine_type AS kind, routine_name AS name FROM information_schema.routines WHERE routine_schema',
-      "'event' AS kind, event_name AS name FROM information_schema.events WHERE event_schema",
-    ]) {
-      for (const row of await this.#session.run(`SELECT ${query} = ${name} ORDER BY 2`))
-        objects.push({ kind: String(row['kind']).toLowerCase(), name: String(row['name']) });
-    }
+    for (const query of schemaObjectsSql(name))
+      for (const row of await this.#session.run(query))
+        objects.push({ kind: String(row['kind']), name: String(row['name']) });
     return objects;
   }
 

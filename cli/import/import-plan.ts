@@ -42,8 +42,6 @@ export interface ImportChoices {
   readonly isForced: boolean;
   /** After the copy, apply the source's changes until the cutover. */
   readonly isFollowing: boolean;
-  /** Only `binraft cutover` ends following, and a source that becomes read-only does not. */
-  readonly waitsForCutover?: boolean;
   /** The character set of files that do not select one; null for UTF-8. */
   readonly characterSet: string | null;
 }

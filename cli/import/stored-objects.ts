@@ -1,3 +1,4 @@
+import { type ObjectCatalog, objectCatalogs } from '../../mysql-bridge/formats/sql/object-kinds.ts';
 import { objectLabel } from './core/statement-target.ts';
 import type { RunSql } from './move/sql.ts';
 
@@ -7,19 +8,25 @@ export interface StoredObject {
   readonly name: string;
   /** Such as `view shop.totals`. */
   readonly label: string;
-  /** `user@host`; null for a table. */
+  /** `user@host`; null for a table or a library. */
   readonly definer: string | null;
 }
 
+/** Tables and libraries have no definer, and those of views are in a list of their own. */
+const definerSql: Partial<Record<ObjectCatalog['prefix'], string>> = {
+  TABLE: 'NULL',
+  LIBRARY: 'NULL',
+};
 const listings = [
-  "'table' AS kind, table_schema AS owner, table_name AS name, NULL AS account FROM information_schema.tables WHERE table_type <> 'VIEW'",
+  ...objectCatalogs.map(
+    ({ prefix, fromSql, kindSql }) => `${kindSql} AS kind, ${prefix}_SCHEMA AS owner,
+      ${prefix}_NAME AS name, ${definerSql[prefix] ?? 'DEFINER'} AS account
+      FROM ${fromSql} WHERE ${kindSql} <> 'view'`,
+  ),
   "'view' AS kind, table_schema AS owner, table_name AS name, definer AS account FROM information_schema.views",
-  "'trigger' AS kind, trigger_schema AS owner, trigger_name AS name, definer AS account FROM information_schema.triggers",
-  'LOWER(routine_type) AS kind, routine_schema AS owner, routine_name AS name, definer AS account FROM information_schema.routines',
-  "'event' AS kind, event_schema AS owner, event_name AS name, definer AS account FROM information_schema.events",
 ];
 
-/** The tables, views and stored programs of all schemas of a server. */
+/** The objects of all schemas of a server. */
 export async function listObjects(run: RunSql): Promise<readonly StoredObject[]> {
   const results = await Array.fromAsync(listings, (listing) => run(`SELECT ${listing}`));
   return results.flat().map(({ kind, owner, name, account }) => ({

@@ -10,6 +10,7 @@ import { readExactPassword } from '../../node/config/secret-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
+import { trustedNode } from '../client/node-trust.ts';
 import type { ImportTarget } from './cluster-connection.ts';
 import type { LoginRules } from './login-obstacles.ts';
 
@@ -28,6 +29,7 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   const asked = nodes.find(({ id }) => id === askedNode);
   if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not report its ports');
   const { ports, files } = asked.status;
+  await trustedNode(admin.host, admin.authority);
   const configFile = (await isThisMachine(admin.host)) ? (files?.config ?? null) : null;
   const target = {
     configFile,

@@ -1,6 +1,7 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isLike } from '../../../mysql-bridge/formats/protocol/account-hosts.ts';
 import { grantedAs } from '../../../mysql-bridge/formats/protocol/privilege-substitutes.ts';
+import { routineKinds } from '../../../mysql-bridge/formats/sql/object-kinds.ts';
 
 // Turns the lines of a source's SHOW GRANTS into statements that the cluster accepts.
 
@@ -22,7 +23,7 @@ export interface ChangedGrant {
 const quotedName = '`(?:[^`]|``)*`';
 const onSchema = new RegExp(`^GRANT (.*?) ON (${quotedName})\\.\\* (TO .*)$`, 'is');
 const onObject = new RegExp(
-  `^GRANT (.*?) ON (?:(PROCEDURE|FUNCTION) )?(${quotedName})\\.(${quotedName}) (TO .*)$`,
+  `^GRANT (.*?) ON (?:(${routineKinds.join('|')}) )?(${quotedName})\\.(${quotedName}) (TO .*)$`,
   'is',
 );
 const everyPrivilege = /^ALL(?: PRIVILEGES)?$/i;

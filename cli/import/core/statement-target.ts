@@ -1,4 +1,5 @@
 import { readDdlHead } from '../../../mysql-bridge/formats/sql/ddl-head.ts';
+import { schemaObjectKinds } from '../../../mysql-bridge/formats/sql/object-kinds.ts';
 import type { ParsedSql } from './parsed-sql.ts';
 
 /** A name as a statement has it. `schema` is null if the statement relies on the current one. */
@@ -19,7 +20,7 @@ export interface StatementTarget extends WrittenName {
   readonly afterName: number;
 }
 
-const kinds = /^(?:event|function|procedure|schema|sequence|table|trigger|user|view)$/;
+const kinds: readonly string[] = [...schemaObjectKinds, 'schema', 'sequence', 'user'];
 const writeModifiers = ['low_priority', 'delayed', 'high_priority', 'quick', 'ignore', 'into'];
 
 /** Null for statements without one named target, such as SET, SELECT, CALL and GRANT. */
@@ -46,7 +47,7 @@ function definedTarget(sql: ParsedSql): StatementTarget | null {
   const { kindAt, nameAt } = head;
   const kind = head.kind === 'role' ? 'user' : head.kind;
   if (kind === 'index') return targetAt(sql, 'table', kindAt, sql.find(sql.rest(kindAt), 'on') + 1);
-  return kinds.test(kind) ? targetAt(sql, kind, kindAt, nameAt) : null;
+  return kinds.includes(kind) ? targetAt(sql, kind, kindAt, nameAt) : null;
 }
 
 function targetAt(

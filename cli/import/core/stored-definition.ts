@@ -1,17 +1,17 @@
+import {
+  type SchemaObjectKind,
+  schemaObjectKinds,
+} from '../../../mysql-bridge/formats/sql/object-kinds.ts';
 import type { Column, TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { SettingsTracker } from './dump-settings.ts';
 import { bytesOfText, ParsedSql } from './parsed-sql.ts';
 import { objectLabel } from './statement-target.ts';
 
-export const definitionKinds = [
+/** In the order of their creation. */
+export const definitionKinds: readonly (SchemaObjectKind | 'schema')[] = [
   'schema',
-  'table',
-  'function',
-  'procedure',
-  'view',
-  'trigger',
-  'event',
-] as const;
+  ...schemaObjectKinds,
+];
 
 export interface StoredColumn extends Column {
   /** `COLUMN_TYPE`, as in `int(10) unsigned`. */

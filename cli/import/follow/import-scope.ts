@@ -1,3 +1,4 @@
+import { storedName } from '../../../mysql-bridge/formats/sql/table-names.ts';
 import type { ImportFinding } from '../core/findings.ts';
 import { isExcluded } from '../core/planner.ts';
 import { objectLabel } from '../core/statement-target.ts';
@@ -17,7 +18,7 @@ export class ImportScope {
     readonly missing: readonly ImportFinding[];
     readonly hasLowerCaseNames: boolean;
   }) {
-    this.stored = options.hasLowerCaseNames ? (name) => name.toLowerCase() : (name) => name;
+    this.stored = (name) => storedName(name, options.hasLowerCaseNames);
     this.#only = options.only.map(this.stored);
     this.#schemas = new Set(options.schemas.map(this.stored));
     this.#missing = new Set(options.missing.map(({ what }) => this.stored(what)));

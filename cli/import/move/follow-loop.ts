@@ -1,26 +1,18 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { addressText } from '../../../base/host.ts';
 import { poll } from '../../../base/poll.ts';
 import type { SnapshotComparison } from '../compare/compare-snapshots.ts';
 import type { SourceState } from '../core/cutover-checks.ts';
-import { cutOver } from '../core/cutover-steps.ts';
-import { ImportError } from '../errors.ts';
 import { OldServer } from '../old-server.ts';
 import { ImportReport } from '../report.ts';
 import { carryOutCutover } from './carry-out-cutover.ts';
-import { raiseCounters } from './counters.ts';
 import { CutoverRequest } from './cutover-request.ts';
-import { listEvents } from './events.ts';
 import type { Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
-import { forgetMove, reportLag } from './move-record.ts';
-import { readPresentAccounts } from './present-accounts.ts';
-import type { MoveActions } from './recorded-actions.ts';
-import { checkFenced } from './source-fence.ts';
+import { reportLag } from './move-record.ts';
 import { readSourceState } from './source-state.ts';
-import { runSteps, until } from './step-runner.ts';
+import { until } from './step-runner.ts';
 
 export const reportEveryMs = 5000;
 const answerEveryMs = 200;
@@ -29,10 +21,6 @@ const lagEveryMs = 10_000;
 const compareAgainMs = 60_000;
 const nearSeconds = 5;
 const sourceTimeoutMs = scaledDeadline(10_000);
-/** The source is already read-only when the import switches by itself, so a retry gains nothing. */
-const readOnlyTimeoutSeconds = 3600;
-/** A backup script or a failover tool may make the source read-only for a moment. */
-const readOnlySeconds = 20;
 
 /** Follows the source and compares it, until a cutover has moved the writes to the cluster. */
 export class FollowLoop {
@@ -43,8 +31,6 @@ export class FollowLoop {
   /** The result of the current pass has not been printed yet. */
   #isComparing = false;
   #server: OldServer | null = null;
-  /** Null unless the source was read-only when it was last asked. */
-  #readOnlySinceMs: number | null = null;
 
   constructor(following: Following) {
     this.#following = following;
@@ -56,11 +42,6 @@ export class FollowLoop {
     using tasks = new DisposableStack();
     tasks.defer(() => this.#closeServer());
     await CutoverRequest.dropAnswered(cluster);
-    if (following.move.details.isLone)
-      this.#say(
-        'lone',
-        `If the source has super_read_only for ${readOnlySeconds} s, this import opens the cluster for writes. To prevent that, run it with --until-cutover`,
-      );
     // The loop itself reports a cluster that stays down.
     tasks.defer(
       poll(clock, { everyMs: reportEveryMs }, () =>
@@ -70,8 +51,9 @@ export class FollowLoop {
     for (;;) {
       await following.applyRound();
       const request = await CutoverRequest.find(cluster);
-      const compared = await (request === null ? this.#watchSource() : this.#answer(request));
+      const compared = request && (await this.#answer(request));
       if (compared !== null) return compared;
+      await this.#watchSource();
       this.#showLag();
       this.#showMissing();
       await this.#compare();
@@ -105,35 +87,18 @@ export class FollowLoop {
     return compared;
   }
 
-  /**
-   * A lone source that becomes read-only has been stopped for the move. Any other may be demoted.
-   */
-  async #watchSource(): Promise<SnapshotComparison | null> {
-    if (!this.#isDue('source', sourceEveryMs)) return null;
-    const source = await this.#readSource();
-    if (source !== null) await this.#following.noteSource(source);
-    if (source?.isSuperReadOnly !== true) {
-      if (source !== null && this.#said.has('read-only'))
-        this.#say('read-only', 'The source is writable again, so following continues');
-      this.#readOnlySinceMs = null;
-      return null;
-    }
-    if (this.#following.move.details.isLone) {
-      const nowMs = this.#following.options.clock.monotonicMs();
-      this.#readOnlySinceMs ??= nowMs;
+  /** A backup script or a failover tool may make the source read-only, so that ends no move. */
+  async #watchSource(): Promise<void> {
+    const source = this.#isDue('source', sourceEveryMs) ? await this.#readSource() : null;
+    if (source === null) return;
+    await this.#following.noteSource(source);
+    if (source.isSuperReadOnly)
       this.#say(
         'read-only',
-        `The source is read-only. If that lasts for ${readOnlySeconds} s, the cluster is opened for writes`,
+        'The source is read-only, and following continues until binraft cutover --source-is-stopped --no-way-back',
       );
-      return nowMs - this.#readOnlySinceMs < 1000 * readOnlySeconds
-        ? null
-        : await this.#switchFromReadOnly();
-    }
-    this.#say(
-      'read-only',
-      'The source is read-only, but another server may take its writes, so following continues until binraft cutover --source-is-stopped',
-    );
-    return null;
+    else if (this.#said.has('read-only'))
+      this.#say('read-only', 'The source is writable again, so following continues');
   }
 
   /** Null if the source does not answer, which the follower reports. */
@@ -154,52 +119,6 @@ export class FollowLoop {
   #closeServer(): void {
     this.#server?.[Symbol.dispose]();
     this.#server = null;
-  }
-
-  /**
-   * Applications are already waiting, so the snapshots are compared after the cluster has opened.
-   */
-  async #switchFromReadOnly(): Promise<SnapshotComparison | null> {
-    const following = this.#following;
-    const { address, target, cluster, follower, clock, terminal } = following.options;
-    following.discardComparison();
-    using server = await OldServer.open(address);
-    const actions: MoveActions = {
-      'catch-up': async (_, signal) => following.applyUntil(await server.binlogPlace(), signal),
-      'raise-counters': (sides) => raiseCounters(sides.source, sides.cluster, follower.schemas),
-      'confirm-fence': async ({ source }) => {
-        await following.comparison.beginPass();
-        const { state } = following.comparison;
-        if (state.kind === 'unfinished') throw new Error(state.reason);
-        await checkFenced(source);
-      },
-    };
-    const { renamed, findings } = await readPresentAccounts(following, server);
-    const events = await listEvents((sql) => server.query(sql), follower.schemas, 'ENABLED');
-    const why = 'stays disabled without binraft cutover; run ALTER EVENT … ENABLE in the cluster';
-    const notes = events.map((event) => ({ kind: 'note', what: `event ${event}`, why }) as const);
-    new ImportReport(terminal).findings([...findings, ...notes], 'Cannot log in');
-    const { details } = following.move;
-    const accounts = details.clusterFence.accounts.map((name) => renamed.get(name) ?? name);
-    const attempt = {
-      details: { ...details, clusterFence: { ...details.clusterFence, accounts } },
-      actions,
-      timeoutSeconds: readOnlyTimeoutSeconds,
-    };
-    const { phase, failure } = await runSteps(cutOver(), {
-      target,
-      source: address,
-      clock,
-      print: () => undefined,
-      attempt,
-    });
-    if (phase === 'following')
-      throw new ImportError('IMPORT_INTERRUPTED', `${failure}. Run the same command again`);
-    terminal.line(
-      `The cluster has caught up: applications can connect to ${addressText(target.host, target.port)} now`,
-    );
-    await forgetMove(cluster);
-    return (await following.finishComparison(0, () => clock.delay(answerEveryMs))).data;
   }
 
   #showLag(): void {

@@ -10,7 +10,7 @@ import {
   LiveComparison,
   type LiveComparisonOptions,
 } from './live-comparison.ts';
-import { type MoveRecord, writeMove } from './move-record.ts';
+import { type MoveDetails, type MoveRecord, writeMove } from './move-record.ts';
 
 export interface FollowingOptions extends LiveComparisonOptions {
   readonly terminal: Terminal;
@@ -77,12 +77,13 @@ export class Following implements Disposable {
     }
   }
 
-  /** Records a failover of the source, and that it has replicated from or to another server. */
-  async noteSource({ uuid, role }: SourceState): Promise<void> {
-    const { details } = this.#move;
-    const isLone = details.isLone && role === 'lone' && uuid === details.uuid;
-    if (isLone === details.isLone && uuid === details.uuid) return;
-    this.#move = { ...this.#move, details: { ...details, uuid, isLone } };
+  /** Records a failover of the source. */
+  async noteSource({ uuid }: SourceState): Promise<void> {
+    if (uuid !== this.#move.details.uuid) await this.record({ uuid });
+  }
+
+  async record(details: Partial<MoveDetails>): Promise<void> {
+    this.#move = { ...this.#move, details: { ...this.#move.details, ...details } };
     await writeMove(this.options.cluster, this.#move);
   }
 

@@ -16,11 +16,6 @@ export interface MoveDetails {
   readonly uuid: string;
   /** The schemas that the command line names; empty for a whole server. */
   readonly named: readonly string[];
-  /**
-   * Whether a read-only source ends the move. False once the source has been seen to replicate from
-   * or to another server, or an import had `--until-cutover`.
-   */
-  readonly isLone: boolean;
   /** A digest of each account of the source at the time of the copy. */
   readonly accountDigests: Readonly<Record<string, string>>;
   /** What a repeated import may remove, until it is handed over to applications. */

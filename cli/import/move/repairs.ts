@@ -1,3 +1,4 @@
+import { schemaObjectKinds } from '../../../mysql-bridge/formats/sql/object-kinds.ts';
 import { readClusterAccounts, readGrantTargets } from '../cluster-accounts.ts';
 import { type AccountStep, planAccounts, quotedAccount } from '../core/accounts.ts';
 import { OldServer } from '../old-server.ts';
@@ -6,7 +7,7 @@ import type { Following } from './following.ts';
 import type { RunSql } from './sql.ts';
 
 const aboutAccount = /^(?:account|privileges of) (.*)$/s;
-const aboutObject = /^(?:table|view|trigger|procedure|function|event) /;
+const aboutObject = new RegExp(`^(?:${schemaObjectKinds.join('|')}) `);
 
 /**
  * Withdraws the findings about what could not be imported, if the operator has added it to the

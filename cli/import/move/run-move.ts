@@ -90,7 +90,6 @@ export async function runMove(
   const details = {
     ...earlier.details,
     address: fresh.details.address,
-    isLone: earlier.details.isLone && choices.waitsForCutover !== true,
     sourceFence: null,
     wayBack: null,
   };
@@ -125,12 +124,11 @@ async function newMove(
   server: OldServer,
 ): Promise<MoveRecord> {
   const { user, host, port, ssl = { mode: 'PREFERRED' } } = server.address;
-  const { uuid, role } = await readSourceState((sql) => server.query(sql));
+  const { uuid } = await readSourceState((sql) => server.query(sql));
   const details = {
     address: { user, host, port, ssl },
     uuid,
     named: choices.schemas,
-    isLone: role === 'lone',
     accountDigests: accountDigests(source.accounts),
     imported: { schemas: plan.schemas.map(({ name }) => name), accounts: plan.accounts },
     clusterFence: {

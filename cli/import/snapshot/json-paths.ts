@@ -26,7 +26,7 @@ export async function findJsonPaths(
   const column = quoteName(name);
   // A date or a binary value would lose more than a number, so its path takes precedence.
   const [strings, numbers] = [new Set<string>(), new Set<string>()];
-  for await (const [document] of session.stream(`SELECT ${column} FROM ${rows}`)) {
+  for await (const [document] of session.stream(`SELECT ${column} AS v FROM ${rows}`)) {
     for (const { path, isNumber } of ambiguousPaths(currentJsonText(document))) {
       const found = isNumber ? numbers : strings;
       if (found.size <= jsonPathsMax) found.add(path);

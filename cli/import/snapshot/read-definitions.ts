@@ -2,6 +2,10 @@ import { escape as quote } from 'mysql2/promise';
 import { quoteName } from '../../../base/quote-name.ts';
 import { missingObjectErrors } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
+import {
+  type ObjectCatalog,
+  objectCatalogs,
+} from '../../../mysql-bridge/formats/sql/object-kinds.ts';
 import { type TableName, tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import type { SqlRow } from '../../../mysql-bridge/server/connection/sql-session.ts';
 import { wireText } from '../cluster-connection.ts';
@@ -25,17 +29,12 @@ export const droppedErrors: readonly number[] = [...missingObjectErrors, ErrorNu
 /** MySQL 5.7 can store a view with a name that it then refuses to read. */
 const invalidText = ErrorNumber.invalidCharacterString;
 
-/** Each query lists one kind of objects. Further columns are properties. */
-const listings = [
-  `IF(table_type = 'VIEW', 'view', 'table') AS kind, table_name AS name, engine AS engine,
-    table_collation AS collation FROM information_schema.tables WHERE table_schema = ? ORDER BY 2`,
-  `routine_type AS kind, routine_name AS name
-    FROM information_schema.routines WHERE routine_schema = ? ORDER BY 1, 2`,
-  `'trigger' AS kind, trigger_name AS name, event_object_table AS \`table\`, action_timing AS timing,
-    event_manipulation AS event, GREATEST(action_order, 1) AS \`order\`
-    FROM information_schema.triggers WHERE trigger_schema = ? ORDER BY action_order, 2`,
-  `'event' AS kind, event_name AS name FROM information_schema.events WHERE event_schema = ? ORDER BY 2`,
-];
+/** The columns that are properties of the listed objects. */
+const propertiesSql: Partial<Record<ObjectCatalog['prefix'], string>> = {
+  TABLE: ', engine AS engine, table_collation AS collation',
+  TRIGGER: `, event_object_table AS \`table\`, action_timing AS timing, event_manipulation AS event,
+    GREATEST(action_order, 1) AS \`order\``,
+};
 
 /** All objects of the schemas that exist. Without names, those of all schemas of users. */
 export async function readDefinitions(
@@ -62,8 +61,11 @@ async function* objectsOf(
   session: SnapshotSession,
   schema: string,
 ): AsyncGenerator<StoredDefinition> {
-  for (const listing of listings) {
-    const rows = await session.ask(`SELECT ${listing.replace('?', () => quote(schema))}`);
+  for (const { prefix, fromSql, kindSql } of objectCatalogs) {
+    const rows = await session.ask(
+      `SELECT ${kindSql} AS kind, ${prefix}_NAME AS name${propertiesSql[prefix] ?? ''} FROM ${fromSql}
+       WHERE ${prefix}_SCHEMA = ${quote(schema)} ORDER BY ${prefix === 'TRIGGER' ? 'action_order, ' : ''}2, 1`,
+    );
     for (const { kind: listed = '', name = '', ...properties } of rows) {
       const kind = listed.toLowerCase() as StoredDefinition['kind'];
       const definition = await showCreate(session, { kind, schema, name, sql: '', properties });

@@ -40,7 +40,12 @@ export async function* tableInserts(
     const readers: ColumnReader[] = [];
     for (const column of columns)
       readers.push(await readerOf(session, table, column, { from, isZoned }));
-    const selected = readers.flatMap((reader) => reader.selected).join(', ') || '1';
+    // The driver refuses a result with a column such as `__proto__`.
+    const selected =
+      readers
+        .flatMap((reader) => reader.selected)
+        .map((sql) => `${sql} AS v`)
+        .join(', ') || '1';
     for await (const values of session.stream(`SELECT ${selected} FROM ${from}`)) {
       checkSize(table, values);
       const row = `(${readers.map((reader) => reader.take(values)).join(',')})`;

@@ -25,9 +25,11 @@ export const compareMethod = 2;
  * `progress`, `sample`, `rows` and `repair`, and ignores unknown fields. Version 0.3.0 has
  * revision 1: it lacks `indexes`, `differs`, `checked`, `chosenRows` and `entryZone`, and ignores
  * `rowFormat` and the `accounts` of a range. Version 0.4.0 has revision 3, and lacks `pages`.
- * Versions 0.5.0 and 0.6.0 have revision 4, and lack `changed`.
+ * Versions 0.5.0 and 0.6.0 have revision 4, and lack `changed`. Version 0.7.0 has revision 5, and
+ * lists no libraries.
  */
-export const compareRevision = 5;
+export const compareRevision = 6;
+export const librariesRevision = 6;
 
 /** The best format that a node of this revision computes. */
 export function rowFormatOf(revision = 0): RowFormat {
@@ -244,6 +246,8 @@ interface CompareArguments {
     readonly mentions?: Mentions | undefined;
     /** No definition is read, and every `digest` is null. */
     readonly isListOnly?: boolean;
+    /** Libraries are left out unless every compared node lists them. */
+    readonly hasLibraries?: boolean;
     /** Statements are verified without `statementsAfter`, so the node notes all new tablespaces. */
     readonly updatesInventory?: boolean | undefined;
     /** Asks which tables were rewritten after this log index. */

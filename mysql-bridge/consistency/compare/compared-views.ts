@@ -14,6 +14,7 @@ import {
   compareMethod,
   faultOf,
   type LogPoint,
+  librariesRevision,
   rowFormatOf,
 } from './compare-protocol.ts';
 import {
@@ -120,6 +121,10 @@ export class ComparedViews {
   /** The lowest `compareRevision` of the nodes; 0 for version 0.2.0. */
   get revision(): number {
     return Math.min(...this.present.map(({ id }) => this.#revisions.get(id) ?? 0));
+  }
+
+  get hasLibraries(): boolean {
+    return this.revision >= librariesRevision;
   }
 
   /** What the servers have executed in the open views; null while there are none. */

@@ -297,9 +297,9 @@ export class Comparer {
   ): Promise<CompareAnswers['objects']['objects']> {
     const { wanted, mentions, isListOnly, statementsAfter, updatesInventory } = request;
     if (updatesInventory) await session.current((ask) => this.#parts.ages.updateInventory(ask));
-    if (isListOnly) return await session.list(wanted, mentions);
-    const objects = await session.definitions(wanted, mentions);
-    if (statementsAfter === undefined) return objects;
+    const all = await session[isListOnly ? 'list' : 'definitions'](wanted, mentions);
+    const objects = all.filter(({ kind }) => request.hasLibraries || kind !== 'library');
+    if (isListOnly || statementsAfter === undefined) return objects;
     return await session.withRewritten(objects, statementsAfter, this.#parts.ages);
   }
 

@@ -106,8 +106,9 @@ async function readAll(
 ): Promise<Answers> {
   const wanted = names.flatMap(({ schema, name }) => (schema === '' ? [] : { schema, name }));
   const accounts = names.filter(({ schema }) => schema === '');
+  const request = { wanted, statementsAfter, hasLibraries: views.hasLibraries };
   const parts = [
-    ...(wanted.length > 0 ? await views.askAll('objects', { wanted, statementsAfter }) : []),
+    ...(wanted.length > 0 ? await views.askAll('objects', request) : []),
     ...(accounts.length > 0 ? await readAccounts(views, accounts) : []),
   ];
   return [...Map.groupBy(parts, ({ node }) => node)].map(([node, own]) => ({

@@ -17,7 +17,12 @@ export async function listNames(
   request: Pick<CompareRequest<'objects'>['with'], 'mentions' | 'updatesInventory'> = {},
 ): Promise<{ readonly names: readonly ComparedName[]; readonly unknown: readonly NotCompared[] }> {
   const answers = await views.withRetries(() =>
-    views.askAll('objects', { ...request, wanted, isListOnly: true }),
+    views.askAll('objects', {
+      ...request,
+      wanted,
+      isListOnly: true,
+      hasLibraries: views.hasLibraries,
+    }),
   );
   const found = new Map<string, ComparedName>();
   const accounts = new Map<string, DefinedName>();

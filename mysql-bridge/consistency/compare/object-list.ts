@@ -1,3 +1,4 @@
+import { type ObjectCatalog, objectCatalogs } from '../../formats/sql/object-kinds.ts';
 import { isTableSql, type TableName, textSql } from '../../formats/sql/table-sql.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
@@ -18,27 +19,6 @@ const lookupsMax = 10_000;
 /** Indexes of this size are not worth a query that counts them. */
 const smallIndexBytes = 1024 * 1024;
 
-/** A view of `information_schema`. Its columns begin with `prefix`. */
-interface Catalog {
-  readonly view: string;
-  readonly prefix: string;
-  readonly kindSql: string;
-  /** The collation of the index on its names. */
-  readonly collation: string;
-}
-
-const catalogs: readonly Catalog[] = [
-  {
-    view: 'TABLES',
-    prefix: 'TABLE',
-    kindSql: "IF(TABLE_TYPE = 'VIEW', 'view', 'table')",
-    collation: 'bin',
-  },
-  { view: 'ROUTINES', prefix: 'ROUTINE', kindSql: 'LOWER(ROUTINE_TYPE)', collation: 'general_ci' },
-  { view: 'TRIGGERS', prefix: 'TRIGGER', kindSql: "'trigger'", collation: 'general_ci' },
-  { view: 'EVENTS', prefix: 'EVENT', kindSql: "'event'", collation: 'general_ci' },
-];
-
 /** Each row has a schema, and may have a name in it. Null stands for all objects. */
 type Lookups = readonly (readonly string[])[] | null;
 
@@ -58,7 +38,7 @@ export async function listObjects(
   const lookups = lookupsOf(wanted, schemas, spelled);
   // An estimate may open the table, which is too much for those that are not compared.
   const hasStatistics = mentions.words === null;
-  for (const catalog of lookups?.length === 0 ? [] : catalogs) {
+  for (const catalog of lookups?.length === 0 ? [] : objectCatalogs) {
     for (const row of await ask(objectsSql(catalog, lookups, hasStatistics))) {
       const kind = textOf(row, 'kind') as ObjectKind;
       const object = { kind, schema: textOf(row, 'schema_name'), name: textOf(row, 'name') };
@@ -118,16 +98,18 @@ function lookupsOf(
 }
 
 /** A join uses the index on table names, which MySQL does not use for `TABLE_NAME IN (…)`. */
-function objectsSql(catalog: Catalog, lookups: Lookups, hasStatistics: boolean): string {
-  const { view, prefix, kindSql, collation } = catalog;
+function objectsSql(catalog: ObjectCatalog, lookups: Lookups, hasStatistics: boolean): string {
+  const { fromSql, prefix, kindSql } = catalog;
+  // This is the collation of the index on the names.
+  const collation = prefix === 'TABLE' ? 'bin' : 'general_ci';
   const byName = lookups?.[0]?.length === 2 ? ` AND ${prefix}_NAME = wanted_name` : '';
   const from =
     lookups === null
-      ? `information_schema.${view}`
-      : `${lookupsSql(lookups, collation)} STRAIGHT_JOIN information_schema.${view}
+      ? fromSql
+      : `${lookupsSql(lookups, collation)} STRAIGHT_JOIN ${fromSql}
           ON ${prefix}_SCHEMA = wanted_schema${byName}`;
   const statistics =
-    hasStatistics && view === 'TABLES'
+    hasStatistics && prefix === 'TABLE'
       ? `, TABLE_ROWS AS row_count, DATA_LENGTH AS bytes, INDEX_LENGTH AS index_bytes,
           UNIX_TIMESTAMP(UPDATE_TIME) AS written`
       : '';

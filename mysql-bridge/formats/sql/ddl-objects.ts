@@ -1,4 +1,5 @@
 import { type DdlHead, readDdlHead } from './ddl-head.ts';
+import { routineKinds } from './object-kinds.ts';
 import type { DdlToken } from './statement-tokens.ts';
 
 // Finds the objects that a DDL statement changes. MySQL has run the statement, so it is valid, and
@@ -39,8 +40,7 @@ const kinds: ReadonlyMap<string, DdlKind> = new Map([
   ['index', 'index'],
   ['view', 'view'],
   ['trigger', 'trigger'],
-  ['procedure', 'program'],
-  ['function', 'program'],
+  ...routineKinds.map((kind) => [kind, 'program'] as const),
   ['event', 'program'],
 ]);
 /** Clauses of ALTER TABLE. MySQL allows only options such as ALGORITHM in front of them. */
@@ -82,7 +82,8 @@ export function namedObjects(tokens: readonly DdlToken[], schema: string): reado
 function grantedObjects(tokens: readonly DdlToken[], schema: string): readonly DdlObject[] {
   const at = tokens.findIndex((token) => isWord(token, 'on')) + 1;
   if (at === 0 || isWord(tokens[1], 'proxy')) return [];
-  const isRoutine = isWord(tokens[at], 'function', 'procedure');
+  const isRoutine =
+    isWord(tokens[at], ...routineKinds) && !isWord(tokens[at + 1], '.', 'to', 'from');
   const object = objectAt(tokens, isRoutine || isWord(tokens[at], 'table') ? at + 1 : at, schema);
   return [isRoutine || object.table === '*' ? { ...object, table: '' } : object];
 }

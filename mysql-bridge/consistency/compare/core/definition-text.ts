@@ -1,15 +1,7 @@
+import type { SchemaObjectKind } from '../../../formats/sql/object-kinds.ts';
+
 /** The kinds of objects whose definitions are compared. An account includes its grants. */
-export const objectKinds = [
-  'schema',
-  'table',
-  'view',
-  'procedure',
-  'function',
-  'trigger',
-  'event',
-  'account',
-] as const;
-export type ObjectKind = (typeof objectKinds)[number];
+export type ObjectKind = SchemaObjectKind | 'schema' | 'account';
 
 /** A definition in a form that depends neither on a server's version nor on its history. */
 export interface CanonicalDefinition {

@@ -1,4 +1,5 @@
 import type { ReplicatedStatement } from '../../../formats/binlog/statement-events.ts';
+import { routineKinds } from '../../../formats/sql/object-kinds.ts';
 import { accountMentionsOf } from './account-mentions.ts';
 import {
   allMentions,
@@ -32,7 +33,7 @@ export const wholeScope: StatementScope = {
 };
 
 /** Creating or dropping a routine grants or revokes privileges on it. */
-const accountWords = ['user', 'role', 'grant', 'revoke', 'password', 'procedure', 'function'];
+const accountWords = ['user', 'role', 'grant', 'revoke', 'password', ...routineKinds];
 /** These may rebuild a table, which computes its stored generated columns again. */
 const rebuildWords = ['alter', 'optimize', 'repair'];
 const reloadForm = /^\s*FLUSH\s+PRIVILEGES\b/i;
