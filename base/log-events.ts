@@ -98,6 +98,8 @@ export const logEvents = {
       "Other users of the host may be able to read this node's data. Make the node's user the owner of the file in `reason`.",
     'login-refused':
       'The login of `user` from `address` failed because of how binraft treats the hosts of accounts. `reason` says what to change.',
+    'replica-login-refused':
+      'This replica has not yet applied a change that takes a password or a privilege from `user`, so it refused a login. Find out why it is behind.',
     'mysqld-warning': 'A warning in the error log of MySQL, copied because of `mysql.logToStdout`.',
     'notify-failed':
       'The node could not run `systemd-notify`, so `systemctl start` keeps waiting. The node itself runs as usual.',
