@@ -1,41 +1,44 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../base/assert.ts';
 import { backgroundTasks } from '../base/background-tasks.ts';
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
 import { endOnAssertion } from '../base/fatal.ts';
-import type { Logger } from '../base/logger.ts';
 import { schedule } from '../base/scheduler.ts';
+import { withinDeadline } from '../base/within-deadline.ts';
 import type {
   ConsumerAccess,
   ConsumerIdentity,
 } from '../mysql-bridge/consumers/consumer-access.ts';
 import { ConsumerList } from '../mysql-bridge/consumers/consumer-list.ts';
 import type { Raft } from '../raft/raft-api.ts';
+import type { ReplicatedAdministrator } from './admin/administrators.ts';
 import type { PeerAccess } from './admin/client/peer-request.ts';
 import { type AccessReport, requestAccess } from './admin/consumer-routes.ts';
 import type { ClusterWatch } from './cluster/cluster-watch.ts';
 import { type ClusterStatus, reachedOf } from './cluster/status/node-status.ts';
-import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig } from './config/config-schema.ts';
-import type { FlagFile } from './directory/flag-file.ts';
+import { KnownAccounts, type KnownAccountsOptions } from './known-accounts.ts';
 
-export interface AccessWatchOptions extends CheckReporting {
+export interface AccessWatchOptions extends CheckReporting, KnownAccountsOptions {
   readonly members: readonly MemberConfig[];
-  readonly files: Pick<AccountFiles, 'current'>;
-  /** Remembers a locked administrator over a restart. Without it, nothing is watched. */
-  readonly mark: FlagFile | undefined;
   readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /** The primary shows a change only some time after Raft has committed it. */
 const settleMs = 5000;
+/** A login at the admin port waits this long for the primary. */
+const loginWaitMs = scaledDeadline(1000);
+/** The pause between questions until a primary has first described the administrator. */
+const firstAnswerMs = 200;
 
 /**
  * Keeps asking the primary whether the administrator and this node's consumers still have access.
  * It needs no MySQL on this node. While no primary answers, the administrator stays as it was.
  */
-export class AccessWatch {
+export class AccessWatch implements ReplicatedAdministrator {
+  readonly known: KnownAccounts;
   readonly consumers: ConsumerList;
   readonly #check: RepeatedCheck;
   readonly #options: AccessWatchOptions;
@@ -45,37 +48,52 @@ export class AccessWatch {
   #newestStatement: (() => number) | null = null;
   #seenIndex: number | null = null;
   #changedMs = 0;
-  #isLocked: boolean;
-  #isMarked: boolean;
+  #askedCount = 0;
+  /** The number of the newest question that has ended, and whether it was answered. */
+  #newest = { number: 0, isAnswered: false };
+  #updates: Promise<void> = Promise.resolve();
+  #refreshing: Promise<void> = Promise.resolve();
+  #nextRefresh: Promise<void> | null = null;
 
   constructor(options: AccessWatchOptions) {
     this.#options = options;
     const { everyMs } = backgroundTasks.access;
     this.#check = new RepeatedCheck('the check of the access of consumers', everyMs, options);
     this.consumers = new ConsumerList(options.clock, options.logger);
-    this.#isMarked = options.mark?.wasSetAtStart ?? false;
-    this.#isLocked = this.#isMarked;
+    this.known = new KnownAccounts(options);
   }
 
-  /** True also if its account was dropped. */
-  get isAdministratorLocked(): boolean {
-    return this.#isLocked;
+  get isLocked(): boolean {
+    return this.known.isLocked;
   }
 
-  /** The accounts whose password files open the binlog port and the gRPC port now. */
-  get fileAccounts(): Pick<NamedAccounts, 'administrator' | 'binlog'> {
-    const { administrator, binlog } = this.#options.files.current;
-    return { binlog, administrator: this.#isLocked ? null : administrator };
+  get logRefusal(): ReplicatedAdministrator['logRefusal'] {
+    if (!this.known.isConfirmed) return 'unconfirmed';
+    return this.known.lacks === 'REPLICATION SLAVE' ? 'revoked' : null;
   }
 
-  /** Calls back whenever `fileAccounts` may have changed. */
+  /** The primary has answered the last question. */
+  get isAnswered(): boolean {
+    return this.#newest.isAnswered;
+  }
+
+  isPassword(password: string): Promise<boolean> {
+    return this.known.isAdministratorsPassword(password);
+  }
+
+  /** Does not wait for a primary that has failed to answer, so the port stays quick in an outage. */
+  async refresh(): Promise<void> {
+    if (this.#access === null || (this.known.isConfirmed && !this.isAnswered)) return;
+    await withinDeadline(this.#askSoon(), loginWaitMs, this.#options.clock);
+  }
+
+  /** Calls back whenever the valid or the admitted accounts of `known` have changed. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
   }
 
-  announceChange(): void {
-    for (const listener of this.#listeners) listener();
-    this.#sweep();
+  filesChanged(): void {
+    void this.#update(() => this.known.checkFiles());
   }
 
   /** Watches until the returned function is called. */
@@ -98,7 +116,7 @@ export class AccessWatch {
       schedule({ clock }, 'access', {
         run: () =>
           this.#check
-            .run(() => this.#review(mark))
+            .run(() => this.#review())
             .catch((thrown: unknown) => {
               endOnAssertion(thrown);
               // The status explains why no primary answers, and the next poll asks again.
@@ -108,7 +126,12 @@ export class AccessWatch {
         isUrgent: () => this.#mayHaveChanged(raft) || this.consumers.listed.length > 0,
       }),
     ];
+    const stopHurry = clock.every(firstAnswerMs, () => {
+      if (this.known.isConfirmed) stopHurry();
+      else void this.#askSoon();
+    });
     return () => {
+      stopHurry();
       for (const task of tasks) void task.stop();
     };
   }
@@ -140,34 +163,57 @@ export class AccessWatch {
     return access;
   }
 
+  /** Callers share one question, which begins after their call. Never rejects. */
+  #askSoon(): Promise<void> {
+    this.#nextRefresh ??= this.#refreshing.then(() => {
+      this.#nextRefresh = null;
+      this.#refreshing = this.#ask([]).then(() => undefined, endOnAssertion);
+      return this.#refreshing;
+    });
+    return this.#nextRefresh;
+  }
+
   async #ask(identities: readonly ConsumerIdentity[]): Promise<AccessReport> {
     const leader = this.leader();
     assert(this.#access !== null, 'a leader is known only after the start');
-    return await requestAccess(leader, identities, this.#access);
+    this.#askedCount += 1;
+    const number = this.#askedCount;
+    let report: AccessReport | undefined;
+    try {
+      report = await requestAccess(leader, identities, this.#access);
+      return report;
+    } finally {
+      // A late answer to an earlier question must not bring back a password.
+      if (number > this.#newest.number) {
+        const answer = report;
+        this.#newest = { number, isAnswered: answer !== undefined };
+        if (answer !== undefined) void this.#update(() => this.known.take(answer));
+      }
+      await this.#updates;
+    }
   }
 
-  async #review(mark: FlagFile): Promise<void> {
-    await this.consumers.review(async (identities) => {
-      const { administrator, accounts } = await this.#ask(identities);
-      if (administrator !== null) this.#updateAdministrator(administrator);
-      return accounts;
-    });
-    if (this.#isMarked === this.#isLocked) return;
-    await mark.write(this.#isLocked);
-    this.#isMarked = this.#isLocked;
+  async #review(): Promise<void> {
+    await this.consumers.review(async (identities) => (await this.#ask(identities)).accounts);
+    await this.known.store();
   }
 
-  #updateAdministrator({ user, isLocked }: NonNullable<AccessReport['administrator']>): void {
-    const { files, logger } = this.#options;
-    if (user !== files.current.administrator?.user || isLocked === this.#isLocked) return;
-    this.#isLocked = isLocked;
-    if (isLocked) logger.warn('administrator-locked', { user });
-    else logger.info('administrator-unlocked', { user });
-    this.announceChange();
+  /** Runs one change of `known` at a time. Never rejects. */
+  #update(change: () => Promise<void>): Promise<void> {
+    const accounts = (): unknown => [this.known.valid, this.known.admitted];
+    const update = async (): Promise<void> => {
+      const before = accounts();
+      await change();
+      if (isDeepStrictEqual(before, accounts())) return;
+      for (const listener of this.#listeners) listener();
+      this.#sweep();
+    };
+    this.#updates = this.#updates.then(update).catch(endOnAssertion);
+    return this.#updates;
   }
 
   #sweep(): void {
-    this.consumers.sweep(Object.values(this.fileAccounts).filter((account) => account !== null));
+    this.consumers.sweep(Object.values(this.known.admitted).filter((account) => account !== null));
   }
 }
 

@@ -90,14 +90,15 @@ async function openClientPorts(shell: NodeShell, parts: NodeParts): Promise<void
   };
   showCertificate(shell.certificates);
   shell.accessWatch.onChange(() =>
-    source.setAccounts?.(sourceAccounts(shell.accessWatch.fileAccounts, replicaPassword)),
+    source.setAccounts?.(sourceAccounts(shell.accessWatch.known.admitted, replicaPassword)),
   );
   await shell.lifetime.open(source);
   await shell.openClientPorts(proxy, {
     onCertificates: showCertificate,
     onAccounts: (accounts) => {
       proxy.setPasswords(knownPasswords(accounts));
-      bridge.setAccounts({ appAccount: accounts.app, administrator: accounts.administrator });
+      const { app: appAccount, administrator, binlog: binlogAccount } = accounts;
+      bridge.setAccounts({ appAccount, administrator, binlogAccount });
     },
   });
 }

@@ -180,7 +180,7 @@ export class NodeParts {
       passwords: knownPasswords(shell.accounts.current),
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
       killConnections: (ids) => this.bridge.killConnections(ids),
-      ...accountBackend(shell, this),
+      ...accountBackend(shell, this, shell.lifetime.own(this.#connect())),
       serverSocket: world.localhostSocket?.(this.server),
       onStatement: (event) => this.#statements.receive(event),
       onReads: (samples) => this.warming?.supplier.add(samples),
@@ -190,8 +190,8 @@ export class NodeParts {
 
   #sourceAccess(): SourceAccess {
     const { accessWatch, audit } = this.#foundation.shell;
-    const { consumers, fileAccounts } = accessWatch;
-    const accounts = sourceAccounts(fileAccounts, this.replicaPassword);
+    const { consumers, known } = accessWatch;
+    const accounts = sourceAccounts(known.admitted, this.replicaPassword);
     return { accounts, audit, consumers, logins: this.logins };
   }
 
@@ -469,7 +469,7 @@ export class NodeParts {
       refusedStatements: this.#statements.refused,
       secretProblem: shell.certificates.secretStatus.secretProblem,
       certificate: shell.certificates.validity,
-      passwordFaults: shell.accounts.faults,
+      passwordFaults: [...shell.accounts.faults, ...shell.accessWatch.known.faults],
       nowMs: shell.clock.wallMs(),
     });
   }

@@ -73,6 +73,7 @@ export type ProxyBackend = Pick<
   | 'hasTlsAccounts'
   | 'isCommitted'
   | 'killConnections'
+  | 'mayLogIn'
   | 'readAccounts'
   | 'readHoldings'
   | 'readPasswordKey'
@@ -148,6 +149,7 @@ export class NodeShell {
     const certificates = await OwnCertificates.make({ ...options, config: book.config, checks });
     const shell = new NodeShell(options, { book, certificates, checks, lifetime });
     await shell.#dns.load();
+    await shell.accessWatch.known.load();
     return shell;
   }
 
@@ -196,6 +198,7 @@ export class NodeShell {
       members,
       files: this.accounts,
       mark: world.openLockMark?.(dataDirectory),
+      passwordsFile: world.openPasswordsFile?.(dataDirectory),
       checks,
       clock: this.clock,
       logger: this.logger,
@@ -245,7 +248,7 @@ export class NodeShell {
     const { config, clock, logger } = this;
     const access = adminAccess(config, this.certificates, {
       administrator: () => this.accounts.current.administrator,
-      isLocked: () => this.accessWatch.isAdministratorLocked,
+      replicated: this.accessWatch,
       hasLeft,
     });
     const { node: self, members } = config;
@@ -285,7 +288,7 @@ export class NodeShell {
     this.lifetime.defer(
       this.accounts.keepFresh((accounts) => {
         listeners.onAccounts?.(accounts);
-        this.accessWatch.announceChange();
+        this.accessWatch.filesChanged();
         this.#compareSettings();
       }),
     );

@@ -150,6 +150,7 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     openBackupsFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'backups')),
     openDrainMark: (dataDirectory) => openFlagFile(dataDirectory, 'drained'),
     openLockMark: (dataDirectory) => openFlagFile(dataDirectory, 'administratorLocked'),
+    openPasswordsFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'knownPasswords')),
     readAccount: readAppAccount,
     readAhead,
     readDeclaration,

@@ -116,6 +116,8 @@ export interface World {
   openDrainMark?(dataDirectory: string): DrainMark;
   /** Without it the node does not ask the primary whether accounts are locked. */
   openLockMark?(dataDirectory: string): FlagFile;
+  /** Without it the password files decide after a restart, until a primary answers. */
+  openPasswordsFile?(dataDirectory: string): StateFile;
   /** Without it the speed of the disks under these directories is unknown. */
   openSyncProbe?(directories: readonly string[]): SyncProbe;
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
@@ -219,6 +221,7 @@ export type ShellWorld = Pick<
   | 'openBackupsFile'
   | 'openDrainMark'
   | 'openLockMark'
+  | 'openPasswordsFile'
   | 'openSyncProbe'
   | 'proxyPlatform'
   | 'readAccount'

@@ -106,6 +106,7 @@ export class NodeProxy implements ProxyContract {
     const waiters = new LockWaiters((blockers) => this.#holdings.lockWaits(blockers));
     this.#services = {
       lookUpUser: async ({ user, hasTls }) => {
+        if ((await options.mayLogIn?.(user)) === false) return null;
         const lookup = await accounts.ask(user, { hasTls });
         await this.#admission?.catchUpWith(lookup?.accounts ?? []);
         return lookup;

@@ -152,6 +152,8 @@ export interface ProxyOptions extends ConfirmationLists {
    * is remembered when this is left out.
    */
   readonly areAccountsSettled?: () => boolean;
+  /** False if the local server is behind, and still has access that this user has lost. */
+  readonly mayLogIn?: (user: string) => Promise<boolean>;
   /** The private RSA key with which the local server receives passwords, as PEM. */
   readonly readPasswordKey?: () => Promise<string | null>;
   /** Whether all copies of a table have their rows in one order. */

@@ -53,7 +53,6 @@ export class AdminServer {
     this.#handleErrors(served);
     recordRequests(this.#http, guard, logger);
     if (audit !== undefined) new RequestAudit(audit, guard, clock).addHooks(this.#http);
-    // The wrong password of a refused request must not be counted a second time.
     const hideValues: preSerializationHookHandler = (request, { statusCode }, answer, pass) =>
       pass(
         null,

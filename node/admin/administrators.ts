@@ -5,6 +5,17 @@ import type { Logger } from '../../base/logger.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { WrongTries } from './wrong-tries.ts';
 
+/** The administrator's account as the cluster's data has it, as far as this node knows. */
+export interface ReplicatedAdministrator {
+  /** True also if the account was dropped. */
+  readonly isLocked: boolean;
+  /** Why it may not read the log, which has all data; null if it may. */
+  readonly logRefusal: 'unconfirmed' | 'revoked' | null;
+  isPassword(password: string): Promise<boolean>;
+  /** Asks the primary, if one answers. Never rejects. */
+  refresh(): Promise<void>;
+}
+
 export interface AdministratorsOptions {
   /**
    * The password that is derived from the cluster secret, for nodes and for users who can read it.
@@ -14,8 +25,8 @@ export interface AdministratorsOptions {
   readonly passwords?: () => readonly string[];
   /** The current `accounts.administrator`; null if there is none. */
   readonly account: () => { readonly user: string; readonly password: string } | null;
-  /** Whether that account is locked or dropped in MySQL, as far as this node knows. */
-  readonly isLocked?: (() => boolean) | undefined;
+  /** Without it, the password of `account` decides. */
+  readonly replicated?: ReplicatedAdministrator | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly logger: Logger;
 }
@@ -33,7 +44,7 @@ export type Credentials =
 export class Administrators {
   readonly #passwords: () => readonly string[];
   readonly #account: AdministratorsOptions['account'];
-  readonly #isLocked: AdministratorsOptions['isLocked'];
+  readonly #replicated: AdministratorsOptions['replicated'];
   readonly #wrongTries: WrongTries;
   readonly #logger: Logger;
 
@@ -41,30 +52,47 @@ export class Administrators {
     const { password, passwords = () => [password], account, clock, logger } = options;
     this.#passwords = passwords;
     this.#account = account;
-    this.#isLocked = options.isLocked;
+    this.#replicated = options.replicated;
     this.#wrongTries = new WrongTries(clock);
     this.#logger = logger;
   }
 
   /** The check takes the same time for every wrong password. */
-  authenticate(authorization: string | undefined, address: string): Credentials {
+  async authenticate(authorization: string | undefined, address: string): Promise<Credentials> {
     if (authorization === undefined) return { kind: 'none' };
     const shown = digestOf(authorization);
     const isNode = this.#passwords().map((one) =>
       timingSafeEqual(shown, digestOf(`Bearer ${one}`)),
     );
     if (isNode.includes(true)) return { kind: 'cluster-secret' };
-    const login = loginOf(authorization);
-    const account = this.#account();
-    if (login === null || account === null) return { kind: 'wrong' };
-    const waitMs = this.#wrongTries.waitMs(address);
-    if (waitMs > 0) return { kind: 'too-many', waitMs };
-    const expected = digestOf(`${account.user}:${account.password}`);
-    if (timingSafeEqual(digestOf(login), expected))
-      return { kind: this.#isLocked?.() === true ? 'locked' : 'account' };
+    if (loginOf(authorization) === null || this.#account() === null) return { kind: 'wrong' };
+    const throttled = this.#throttled(address);
+    if (throttled !== null) return throttled;
+    await this.#replicated?.refresh();
+    const kind = await this.checkAccount(authorization);
+    // Guesses that were sent together learn no more than guesses in a row.
+    const meanwhile = this.#throttled(address);
+    if (meanwhile !== null || kind !== 'wrong') return meanwhile ?? { kind };
     this.#wrongTries.add(address);
     this.#logger.warn('wrong-password', { address });
-    return { kind: 'wrong' };
+    return { kind };
+  }
+
+  /** Does not count an attempt, so it is only for credentials that were right before. */
+  async checkAccount(authorization: string): Promise<'account' | 'locked' | 'wrong'> {
+    const account = this.#account();
+    if (account === null) return 'wrong';
+    const password = (loginOf(authorization) ?? '').slice(account.user.length + 1);
+    const isRight =
+      (await this.#replicated?.isPassword(password)) ??
+      timingSafeEqual(digestOf(password), digestOf(account.password));
+    if (!(isRight && namesUser(authorization, account.user))) return 'wrong';
+    return this.#replicated?.isLocked === true ? 'locked' : 'account';
+  }
+
+  #throttled(address: string): Credentials | null {
+    const waitMs = this.#wrongTries.waitMs(address);
+    return waitMs > 0 ? { kind: 'too-many', waitMs } : null;
   }
 }
 

@@ -5,6 +5,7 @@ import type {
   ConsumerAccess,
   ConsumerIdentity,
 } from '../../mysql-bridge/consumers/consumer-access.ts';
+import type { AdministratorFacts } from '../../mysql-bridge/consumers/file-accounts.ts';
 import type { AdminPeer } from '../cluster/cluster-link.ts';
 import { type PeerAccess, requestPeer } from './client/peer-request.ts';
 import { badRequest, forwardedByHeader, type Handler, refused } from './route.ts';
@@ -14,7 +15,9 @@ import { badRequest, forwardedByHeader, type Handler, refused } from './route.ts
 /** What the primary says about accounts. */
 export interface AccessReport {
   /** Null if the primary has no administrator in `node.yaml`, or is still creating the account. */
-  readonly administrator: { readonly user: string; readonly isLocked: boolean } | null;
+  readonly administrator: AdministratorFacts | null;
+  /** The marks of the former passwords of `accounts.binlog`. */
+  readonly replacedBinlog?: readonly string[];
   /** The accounts, in the order of the request. */
   readonly accounts: readonly ConsumerAccess[];
 }

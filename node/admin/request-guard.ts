@@ -10,6 +10,7 @@ import {
   type AdministratorsOptions,
   type Credentials,
   namesUser,
+  type ReplicatedAdministrator,
 } from './administrators.ts';
 import type { PeerAccess } from './client/peer-request.ts';
 import {
@@ -18,11 +19,12 @@ import {
   isOwnName,
   type RequestOrigin,
 } from './request-origin.ts';
+import { refused } from './route.ts';
 
 /** The access rules of the admin port. */
 export interface AdminAccess
   extends PeerAccess,
-    Pick<AdministratorsOptions, 'account' | 'isLocked' | 'passwords'> {
+    Pick<AdministratorsOptions, 'account' | 'passwords' | 'replicated'> {
   /** Whether reads without a password are allowed from everywhere, or only from this host. */
   readonly openReads: 'everywhere' | 'loopback';
   /**
@@ -34,9 +36,10 @@ export interface AdminAccess
 
 /**
  * Who may use a route. `public`: anyone, such as load balancers and Prometheus. `read`: as
- * `openReads` says. `transfer`: as `areTransfersGuarded` says. `node`: only nodes of this cluster.
+ * `openReads` says. `transfer`: as `areTransfersGuarded` says. `data`: an administrator who may read
+ * the log. `node`: only nodes of this cluster.
  */
-export type RouteAccess = 'public' | 'read' | 'administrator' | 'transfer' | 'node';
+export type RouteAccess = 'public' | 'read' | 'administrator' | 'data' | 'transfer' | 'node';
 
 const recheckMs = 500;
 
@@ -68,18 +71,43 @@ export class RequestGuard {
   for(purpose: RouteAccess): onRequestHookHandler {
     return (request, reply, pass) => {
       if (request.method === 'POST' && isFromOtherSite(request.headers)) return refuseSite(reply);
-      if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) {
-        this.#serveWithoutLogin(request, reply);
-        return pass();
-      }
-      const credentials = this.#authenticate(request);
-      const isAccount = credentials.kind === 'account' && purpose !== 'node';
-      if (!isAccount && credentials.kind !== 'cluster-secret')
-        return refuse(reply, purpose, credentials);
-      this.#pending.loggedIn(request.socket);
-      if (isAccount) this.#endWithAccess(reply);
-      pass();
+      this.#admit(purpose, request, reply).then((isAdmitted) => {
+        if (isAdmitted) pass();
+      }, pass);
     };
+  }
+
+  /** Answers the request itself unless it is admitted. */
+  async #admit(
+    purpose: RouteAccess,
+    request: FastifyRequest,
+    reply: FastifyReply,
+  ): Promise<boolean> {
+    if (purpose !== 'public') this.#checked.set(request, await this.#authenticate(request));
+    // A route would wait in vain for the end of a connection that has already ended.
+    if (request.socket.destroyed) return false;
+    if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) {
+      this.#serveWithoutLogin(request, reply);
+      return true;
+    }
+    const credentials = this.#credentialsOf(request);
+    const isAccount = credentials.kind === 'account' && purpose !== 'node';
+    if (!isAccount && credentials.kind !== 'cluster-secret') {
+      refuse(reply, purpose, credentials);
+      return false;
+    }
+    const logRefusal = isAccount ? this.#logRefusal(purpose) : null;
+    if (logRefusal !== null) {
+      refuseLog(reply, logRefusal);
+      return false;
+    }
+    this.#pending.loggedIn(request.socket);
+    if (isAccount) this.#endWithAccess(reply, purpose);
+    return true;
+  }
+
+  #logRefusal(purpose: RouteAccess): ReplicatedAdministrator['logRefusal'] {
+    return purpose === 'data' ? (this.#access.replicated?.logRefusal ?? null) : null;
   }
 
   /** The answer may be an endless stream. Afterwards the next request has its own deadline. */
@@ -89,15 +117,15 @@ export class RequestGuard {
     reply.raw.once('close', () => this.#pending.restartDeadline(socket));
   }
 
-  /** Cuts an answer that still runs when the account is locked or gets a new password. */
-  #endWithAccess({ raw, request }: FastifyReply): void {
-    const { account, isLocked } = this.#access;
-    const { socket } = request;
-    const password = account()?.password;
-    const stop = this.#clock.every(recheckMs, () => {
-      if (isLocked?.() === true || account()?.password !== password) socket.destroy();
+  /** Cuts an answer that still runs when its password or its privilege is no longer valid. */
+  #endWithAccess({ raw, request }: FastifyReply, purpose: RouteAccess): void {
+    const { socket, headers } = request;
+    const recheck = async (): Promise<void> => {
+      const kind = await this.#administrators.checkAccount(headers.authorization ?? '');
+      if (kind !== 'account' || this.#logRefusal(purpose) !== null) socket.destroy();
       if (socket.destroyed) stop();
-    });
+    };
+    const stop = this.#clock.every(recheckMs, () => void recheck());
     raw.once('close', stop);
   }
 
@@ -107,46 +135,44 @@ export class RequestGuard {
 
   /** Whether the request has proved what a route for administrators asks for. */
   isAdministrator(request: FastifyRequest): boolean {
-    const { kind } = this.#authenticate(request);
+    const { kind } = this.#credentialsOf(request);
     return kind === 'account' || kind === 'cluster-secret';
   }
 
   isNode(request: FastifyRequest): boolean {
-    return this.#authenticate(request).kind === 'cluster-secret';
+    return this.#credentialsOf(request).kind === 'cluster-secret';
   }
 
   /** Who sent a request that was admitted, in words for the history. */
   senderOf(request: FastifyRequest): string {
-    const { kind } = this.#authenticate(request);
+    const { kind } = this.#credentialsOf(request);
     const address = plainAddress(request.socket.remoteAddress ?? '');
     if (kind === 'account') return `${this.#access.account()?.user} from ${address}`;
     return `${kind === 'cluster-secret' ? 'a holder of the cluster secret' : 'an anonymous client'} from ${address}`;
   }
 
-  /** The result of the first check of the request's credentials. Open routes need none. */
+  /** The result of the check of the request's credentials. Public routes have none. */
   checkedCredentials(request: FastifyRequest): Credentials | undefined {
     return this.#checked.get(request);
   }
 
   /** The sender's name for the audit log. Any other user name could be a misplaced password. */
   accountOf(request: FastifyRequest): string | null {
-    const { kind } = this.checkedCredentials(request) ?? this.#authenticate(request);
+    const { kind } = this.#credentialsOf(request);
     if (kind === 'cluster-secret') return '(cluster secret)';
     const user = this.#access.account()?.user;
     return user !== undefined && namesUser(request.headers.authorization, user) ? user : null;
   }
 
-  #authenticate(request: FastifyRequest): Credentials {
-    const credentials = this.#credentialsOf(request);
-    if (!this.#checked.has(request)) this.#checked.set(request, credentials);
-    return credentials;
+  #credentialsOf(request: FastifyRequest): Credentials {
+    return this.#checked.get(request) ?? { kind: 'none' };
   }
 
-  #credentialsOf(request: FastifyRequest): Credentials {
+  async #authenticate(request: FastifyRequest): Promise<Credentials> {
     const { socket } = request;
     if (this.hasNodeCertificate(socket)) return { kind: 'cluster-secret' };
     const address = socket.remoteAddress ?? '';
-    return this.#administrators.authenticate(request.headers.authorization, address);
+    return await this.#administrators.authenticate(request.headers.authorization, address);
   }
 
   /** Pages of other sites are never let in without a password. */
@@ -168,6 +194,18 @@ function originOf({ socket, headers }: FastifyRequest): RequestOrigin {
 function refuseSite(reply: FastifyReply): void {
   const message = 'a web page of another site may not send requests to this port';
   void reply.code(403).send({ code: 'ADMIN_UNAUTHORIZED', message });
+}
+
+function refuseLog(reply: FastifyReply, why: 'unconfirmed' | 'revoked'): void {
+  if (why === 'revoked') {
+    const message =
+      "this needs the privilege REPLICATION SLAVE, which the administrator's account lacks";
+    void reply.code(403).send({ code: 'ADMIN_UNAUTHORIZED', message });
+    return;
+  }
+  const message =
+    "no primary has confirmed the administrator's password since this node started: try again, or use the cluster secret on a node's host";
+  void refused(reply, 503, message);
 }
 
 function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credentials): void {

@@ -107,7 +107,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/reach', 'read', reachRoute(parts)],
     ['GET', '/sessions', 'administrator', () => local.sessions()],
     ['GET', '/cluster/sessions', 'administrator', () => peers.sessions()],
-    ['GET', '/log', 'administrator', log && logRoute(log, clock)],
+    ['GET', '/log', 'data', log && logRoute(log, clock)],
     ['GET', '/statements', 'node', async () => ({ suspects: await local.suspects() })],
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
     ['POST', '/warm', 'transfer', warmRoute(parts)],
@@ -143,7 +143,7 @@ function copyRoutes(parts: RouteParts): readonly AdminRoute[] {
   return [
     ['GET', '/log/entry', 'node', entries && logEntryRoute(entries)],
     ['GET', '/log/start', 'node', snapshots && logStartRoute(snapshots)],
-    ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
+    ['GET', '/snapshot', 'data', snapshots && snapshotFilesRoute(snapshots, clock)],
     ['POST', '/clone', 'node', snapshots && cloneRoute(snapshots)],
     ['POST', '/clone/tunnel', 'node', snapshots && tunnelRoute(snapshots)],
     ['POST', '/reads', 'node', reads && readsRoute(reads, parts)],

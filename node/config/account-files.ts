@@ -79,7 +79,8 @@ export class AccountFiles {
       const found = world.readAccount(named, read);
       if (found.password === this.#accounts.get(named)?.password) return false;
       const password = exactPassword(found.password, named.passwordFile);
-      this.#accounts.set(named, { ...found, password });
+      // A file that is moved into place keeps the time at which it was prepared.
+      this.#accounts.set(named, { ...found, password, writtenMs: world.clock.wallMs() });
       logger.info('password-changed', { user: found.user });
       return true;
     } catch (thrown) {

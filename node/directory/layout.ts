@@ -57,6 +57,8 @@ export const dataLayout = {
   drained: 'drained',
   /** Exists while the administrator's account is known to be locked or dropped. */
   administratorLocked: 'administrator-locked',
+  /** The hashes by which this node checks passwords while no primary answers. */
+  knownPasswords: 'known-passwords.json',
   /** The certificate authority with which clients verify the nodes. */
   authority: 'ca.pem',
   /** Whether this node still accepts links without TLS from other nodes. */

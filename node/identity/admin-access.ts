@@ -29,7 +29,7 @@ export interface AdminCredentials {
 
 export interface AdminContext {
   readonly administrator: AdminAccess['account'];
-  readonly isLocked?: AdminAccess['isLocked'];
+  readonly replicated?: AdminAccess['replicated'];
   /** Whether a node was removed from the cluster. Omitted where that is not known. */
   readonly hasLeft?: (id: string) => boolean;
 }
@@ -47,7 +47,7 @@ export function adminAccess(
         .filter((secret) => secret !== null)
         .map((secret) => derivePassword(secret, 'admin')),
     account: context.administrator,
-    isLocked: context.isLocked,
+    replicated: context.replicated,
     openReads: config.admin.openReads,
     areTransfersGuarded: () => areTransfersGuarded(config),
   };

@@ -90,7 +90,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         refusedForms: facts.refusedForms,
         overdueMs: facts.freshness.overdueMs,
         secretProblem: facts.secretProblem,
-        passwordFaults: facts.passwordFaults,
+        passwordFaults: [...facts.passwordFaults, ...outdatedFiles(facts.bridge.status)],
         snapshots: facts.snapshots,
         verification: facts.verification,
         isSeeding: raft.status.installingIndex !== null,
@@ -177,6 +177,13 @@ export function missingAccount(
 function spaceObstacle({ bridge, space }: StatusFacts): string | null {
   if (bridge.state.kind !== 'primary' || !space.refusesWrites) return null;
   return space.level === 'full' ? 'its disk is full' : 'the disks of too many other nodes are full';
+}
+
+function outdatedFiles({ outdatedUsers = [] }: BridgeStatus): readonly string[] {
+  return outdatedUsers.map(
+    (user) =>
+      `its password file for ${user} is not applied, because it has a former password, or is older than the account's password`,
+  );
 }
 
 function mysqlStatus(facts: StatusFacts): MySqlStatus {

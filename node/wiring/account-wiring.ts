@@ -1,10 +1,13 @@
 import { RepeatedCheck } from '../../base/failing-checks.ts';
+import { readAccess } from '../../mysql-bridge/consumers/read-access.ts';
+import { ReplicaLogins } from '../../mysql-bridge/consumers/replica-logins.ts';
 import { AccountChanges } from '../../mysql-bridge/replication/ledger/account-changes.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
 import type { AccountReader } from '../../mysql-bridge/server/accounts/account-reader.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { NodeShell, ProxyBackend } from '../shell.ts';
 
@@ -20,13 +23,35 @@ interface AccountParts {
 
 type AccountBackend = Pick<
   ProxyBackend,
-  'admission' | 'areAccountsSettled' | 'hasTlsAccounts' | 'readAccounts' | 'readPasswordKey'
+  | 'admission'
+  | 'areAccountsSettled'
+  | 'hasTlsAccounts'
+  | 'mayLogIn'
+  | 'readAccounts'
+  | 'readPasswordKey'
 >;
 
-export function accountBackend(shell: NodeShell, parts: AccountParts): AccountBackend {
+export function accountBackend(
+  shell: NodeShell,
+  parts: AccountParts,
+  connection: SqlConnection,
+): AccountBackend {
   const check = new RepeatedCheck('the check of account limits', 0, shell);
   const reader = (): AccountReader | undefined => parts.bridge.accountAdmin?.accountReader;
+  const { accessWatch, clock, logger } = shell;
+  const logins = new ReplicaLogins({
+    mayLag: () =>
+      accessWatch.isAnswered &&
+      parts.bridge.state.kind === 'replica' &&
+      !parts.accountChanges.isSettled,
+    localAccounts: (user) => parts.bridge.readAccounts([user]),
+    localAccess: (identity) => readAccess(connection, identity),
+    primaryAccess: (identity) => accessWatch.readAccess(identity),
+    clock,
+    logger,
+  });
   return {
+    mayLogIn: (user) => logins.mayLogIn(user),
     readAccounts: (users) => parts.bridge.readAccounts(users),
     hasTlsAccounts: async () => (await reader()?.hasTlsAccounts()) ?? true,
     readPasswordKey: async () => (await reader()?.readPasswordKey()) ?? null,

@@ -24,6 +24,7 @@ export function bridgeOptions(
     },
     appAccount: context.accounts.app,
     administrator: context.accounts.administrator,
+    binlogAccount: context.accounts.binlog,
     ...(config.mysql.timeZones && { prepare: () => ensureTimeZones(context) }),
     probeTimeoutMs: config.mysql.probeTimeoutMs,
     diskTimeoutMs: config.mysql.diskTimeoutMs,

@@ -3,7 +3,11 @@ import { lookupHost } from '../../base/host-resolver.ts';
 import { dialOptions } from '../../base/node-tls.ts';
 import type { ConsumerCaller } from '../../mysql-bridge/consumers/consumer-access.ts';
 import { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
-import { isLockedOrDropped, readAccess } from '../../mysql-bridge/consumers/read-access.ts';
+import {
+  readAdministrator,
+  readReplacedMarks,
+} from '../../mysql-bridge/consumers/file-accounts.ts';
+import { readAccess } from '../../mysql-bridge/consumers/read-access.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { MySqlEndpoint } from '../../mysql-bridge/server/client/mysql-connection.ts';
 import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
@@ -58,6 +62,7 @@ export function buildConsumerHost(parts: {
 }): ConsumerHost {
   const { shell, raft, bridge, gate, connection } = parts;
   const user = shell.config.accounts.administrator?.user;
+  const binlogUser = shell.config.accounts.binlog?.user;
   return {
     report: async (identities) => {
       // A leader that was replaced, or whose MySQL still catches up, may not know of a lock.
@@ -66,10 +71,11 @@ export function buildConsumerHost(parts: {
       // The account is locked while the node creates it.
       const administrator =
         user !== undefined && bridge.status.isAppAccountReady
-          ? { user, isLocked: await isLockedOrDropped(connection, { user, host: '%' }) }
+          ? await readAdministrator(connection, user)
           : null;
       const accounts = await Array.fromAsync(identities, (one) => readAccess(connection, one));
-      return { administrator, accounts };
+      const replacedBinlog = binlogUser ? await readReplacedMarks(connection, binlogUser) : [];
+      return { administrator, replacedBinlog, accounts };
     },
     end: (id) =>
       shell.accessWatch.consumers.end(id, {

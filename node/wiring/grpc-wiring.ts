@@ -97,8 +97,9 @@ function settingsOf(
   });
   return {
     identity: certificates.identity,
-    binlogAccount: accessWatch.fileAccounts.binlog,
-    administrator: accessWatch.fileAccounts.administrator,
+    binlogAccount: accessWatch.known.valid.binlog,
+    administrator: accessWatch.known.valid.administrator,
+    isAdministratorChecked: accessWatch.known.admitted.administrator === null,
     ownAccount: { user: replicaUser, password: replicaPassword },
     ownBinlogPort: { ...own, port: config.listen.binlogPort },
     otherBinlogPorts: others,

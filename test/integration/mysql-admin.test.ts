@@ -435,7 +435,8 @@ test('SQL changes to the app account persist, and its password file applies only
   await expect(logIn('changed')).rejects.toThrow(/locked/);
 
   // Recreate the account without binraft's marker, as version 0.1.0a left it.
-  const recreate = "DROP USER app@'%'; CREATE USER app@'%' IDENTIFIED BY 'made by SQL'";
+  const forget = "DROP USER app@'%', 'binraft-accounts'";
+  const recreate = `${forget}; CREATE USER app@'%' IDENTIFIED BY 'made by SQL'`;
   await root.query(recreate);
   await admin.ensureAppAccount(longAgo);
   expect(await logIn('made by SQL')).toBe(true);
@@ -444,7 +445,7 @@ test('SQL changes to the app account persist, and its password file applies only
   expect(await logIn('written later')).toBe(true);
 
   // Imitate an interrupted creation of the account.
-  await root.query("DROP USER app@'%'; CREATE USER app@'%' IDENTIFIED BY 'half' ACCOUNT LOCK");
+  await root.query(`${forget}; CREATE USER app@'%' IDENTIFIED BY 'half' ACCOUNT LOCK`);
   await admin.ensureAppAccount(longAgo);
   expect(await logIn('of the file')).toBe(true);
 });

@@ -4,6 +4,7 @@ import { utf8 } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { AppAccountManager } from '../../mysql-bridge/replication/role/app-account-manager.ts';
+import { recordRole } from '../../mysql-bridge/server/accounts/password-record.ts';
 import { isHashOf } from '../../mysql-bridge/server/accounts/stored-password.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
@@ -59,7 +60,11 @@ test.each([
   await root.query(`ALTER USER '${user}' ${policy}`);
   await root.query(`ALTER USER '${user}' IDENTIFIED BY 'nëw' RETAIN CURRENT PASSWORD`);
 
-  for (const password of ['nëw', 'third', 'nëw']) {
+  for (const password of ['nëw', 'third', 'by SQL']) {
+    // The last one is in MySQL's history of the account, but no file has had it.
+    if (password === 'by SQL')
+      for (const earlier of [password, 'also by SQL'])
+        await root.query(`ALTER USER '${user}' IDENTIFIED BY '${earlier}'`);
     await admin.ensureAppAccount({ user, password });
     expect(await accountOf(user, password)).toBe(`${user}@%`);
     expect(await accountOf(user, 'old')).toBe(`${user}@%`);
@@ -78,6 +83,74 @@ test.each([
   await admin.ensureAppAccount({ user, password: 'file', writtenMs: Number.MAX_SAFE_INTEGER });
 
   expect(await accountOf(user, 'file')).toBe(`${user}@%`);
+});
+
+const later = Number.MAX_SAFE_INTEGER;
+const denied = expect.stringContaining('Access denied');
+
+test('no file brings back a password that another file or SQL has replaced', async () => {
+  const user = 'rotated';
+  const ensure = (password: string, writtenMs = later) =>
+    admin.ensureAppAccount({ user, password, writtenMs });
+  for (const password of ['one', 'two', 'three']) expect(await ensure(password)).toBe('settled');
+
+  expect(await ensure('one')).toBe('outdated');
+  expect(await ensure('never applied', 1), 'a host that missed a later change').toBe('outdated');
+  expect(await ensure('never applied'), 'also if its file is written again').toBe('outdated');
+  expect(await accountOf(user, 'three')).toBe('rotated@%');
+
+  await root.query(`ALTER USER ${user} IDENTIFIED BY 'by SQL'`);
+  for (const password of ['three', 'two']) {
+    await ensure(password);
+    expect(await accountOf(user, password)).toEqual(denied);
+  }
+
+  await root.query(`ALTER USER ${user} IDENTIFIED BY 'one'`);
+  expect(await ensure('one'), 'SQL may choose a former password').toBe('settled');
+});
+
+test('the password that version 0.7.0 has applied last is not forgotten', async () => {
+  const user = 'upgraded';
+  await admin.ensureAppAccount({ user, password: 'one' });
+  await root.query(`ALTER USER '${recordRole}' ATTRIBUTE '{"accounts": {"${user}": null}}'`);
+
+  for (const password of ['two', 'one'])
+    await admin.ensureAppAccount({ user, password, writtenMs: later });
+
+  expect(await accountOf(user, 'two')).toBe('upgraded@%');
+});
+
+test.each([
+  ['dropped', 'DROP USER ?'],
+  ['renamed', 'RENAME USER ? TO elsewhere'],
+  ['o\'dd "nä.me"', 'DROP USER ?'],
+])('the account %s is not created again, whatever its file has', async (user, sql) => {
+  await admin.ensureAppAccount({ user, password: 'one' });
+  await root.query(sql, [user]);
+
+  for (const password of ['one', 'two'])
+    await admin.ensureAppAccount({ user, password, writtenMs: later });
+
+  const [found] = await root.query('SELECT User FROM mysql.user WHERE User = ?', [user]);
+  expect(found).toEqual([]);
+});
+
+test.each([
+  ['closed', 'ACCOUNT LOCK', 'USAGE'],
+  ['weaker', '', 'CREATE USER'],
+])('the account %s, which SQL has created again, gets nothing back', async (user, state, right) => {
+  const account = { user, password: 'one', writtenMs: later, isAdministrator: true };
+  await admin.ensureAppAccount(account);
+  await root.query(`DROP USER ${user}; CREATE USER ${user} IDENTIFIED BY 'by SQL' ${state};
+    GRANT ${right} ON *.* TO ${user} WITH GRANT OPTION`);
+  const grants = async () => (await root.query(`SHOW GRANTS FOR ${user}`))[0];
+  const before = await grants();
+
+  await admin.ensureAppAccount(account);
+  await admin.ensureAppAccount(account);
+
+  expect(await grants()).toEqual(before);
+  expect(await accountOf(user, 'one')).toEqual(denied);
 });
 
 test('logins with the outdated password of a file do not lock the account, but guesses do', async () => {
@@ -118,8 +191,10 @@ test('a password from the history gets the storage format that the server enforc
   await root.query(`SET GLOBAL caching_sha2_password_storage_format = 'PBKDF2_SHA512',
     GLOBAL caching_sha2_password_enforce_storage_format = ON, GLOBAL password_history = 3`);
 
-  for (const password of ['one', 'two', 'one'])
-    await admin.ensureAppAccount({ user: 'modern', password });
+  await admin.ensureAppAccount({ user: 'modern', password: 'first' });
+  for (const password of ['one', 'two'])
+    await root.query(`ALTER USER modern IDENTIFIED BY '${password}'`);
+  await admin.ensureAppAccount({ user: 'modern', password: 'one' });
 
   expect(await accountOf('modern', 'one')).toBe('modern@%');
   const stored = (await admin.accountReader.readAccounts(['modern']))[0]?.storedPassword ?? '';

@@ -7,7 +7,7 @@ import type { BridgeOptions } from './bridge-parts.ts';
 
 const retryMs = 5000;
 
-export type ManagedAccounts = Pick<BridgeOptions, 'appAccount' | 'administrator'>;
+export type ManagedAccounts = Pick<BridgeOptions, 'appAccount' | 'administrator' | 'binlogAccount'>;
 
 /** Creates or updates the configured accounts on a primary, and retries until that succeeds. */
 export class AppAccountManager {
@@ -19,6 +19,8 @@ export class AppAccountManager {
   #attempts: Promise<void> = Promise.resolve();
   #isReady: boolean;
   #fault: string | null = null;
+  #outdatedUsers: readonly string[] = [];
+  #cancelRetry: () => void = () => undefined;
 
   constructor(
     options: ManagedAccounts & Pick<BridgeOptions, 'prepare'>,
@@ -44,6 +46,11 @@ export class AppAccountManager {
     return this.#fault;
   }
 
+  /** The users whose files had a former password at the last attempt. */
+  get outdatedUsers(): readonly string[] {
+    return this.#outdatedUsers;
+  }
+
   /** Sets the accounts for the next `ensure`. */
   replace(accounts: ManagedAccounts): void {
     this.#accounts = listOf(accounts);
@@ -62,10 +69,12 @@ export class AppAccountManager {
     this.#attempts = this.#attempts.then(async () => {
       this.#fault = await this.#attempt(admin);
       this.#isReady ||= this.#fault === null || !cluster.isNew;
-      if (this.#fault === null) return;
-      this.#logger.warn('app-account-failed', { reason: this.#fault });
+      this.#cancelRetry();
+      if (this.#fault !== null) this.#logger.warn('app-account-failed', { reason: this.#fault });
+      // SQL may yet give an account the password of its file.
+      else if (this.#outdatedUsers.length === 0) return;
       // Retry only on the same server. A later promotion calls `ensure` itself.
-      after(this.#clock, retryMs, () => {
+      this.#cancelRetry = after(this.#clock, retryMs, () => {
         if (primary() === admin) this.ensure(primary, cluster);
       });
     });
@@ -76,14 +85,20 @@ export class AppAccountManager {
     const faults: string[] = [];
     const record = (thrown: unknown): void => void faults.push(messageOf(thrown));
     await this.#prepare?.().catch(record);
-    for (const account of this.#accounts) await admin.ensureAppAccount(account).catch(record);
+    const outdated: string[] = [];
+    for (const account of this.#accounts)
+      if ((await admin.ensureAppAccount(account).catch(record)) === 'outdated')
+        outdated.push(account.user);
+    this.#outdatedUsers = outdated;
     return faults.length === 0 ? null : faults.join('; ');
   }
 }
 
-function listOf({ appAccount, administrator = null }: ManagedAccounts): readonly AppAccount[] {
+function listOf(accounts: ManagedAccounts): readonly AppAccount[] {
+  const { appAccount, administrator = null, binlogAccount = null } = accounts;
   return [
     ...(appAccount === null ? [] : [appAccount]),
     ...(administrator === null ? [] : [{ ...administrator, isAdministrator: true }]),
+    ...(binlogAccount === null ? [] : [{ ...binlogAccount, isFileOnly: true }]),
   ];
 }

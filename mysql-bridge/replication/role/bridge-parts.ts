@@ -73,6 +73,8 @@ export interface BridgeOptions {
   readonly appAccount: AppAccount | null;
   /** The administrator's account, if one is configured. */
   readonly administrator?: AppAccount | null;
+  /** The account of the binlog port, which is not in MySQL. */
+  readonly binlogAccount?: AppAccount | null;
   /**
    * Runs on each new primary before its accounts are created, and so before applications log in.
    */

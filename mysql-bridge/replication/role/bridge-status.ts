@@ -67,6 +67,8 @@ export interface BridgeStatus {
   readonly isAppAccountReady: boolean;
   /** Why the application account could not be created; null if no attempt has failed. */
   readonly appAccountFault: string | null;
+  /** The users whose password files this primary does not apply. */
+  readonly outdatedUsers?: readonly string[];
   /** Whether the server had no transactions when it last became the primary. */
   readonly isFirstPrimary: boolean;
 }

@@ -190,6 +190,7 @@ export class Bridge {
       heldBy: this.#server.applier.heldBy,
       isAppAccountReady: this.#appAccount.isReady,
       appAccountFault: this.#appAccount.fault,
+      ...(this.state.kind === 'primary' && { outdatedUsers: this.#appAccount.outdatedUsers }),
       isFirstPrimary: this.#isFirstPrimary,
     };
   }

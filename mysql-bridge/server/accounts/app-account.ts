@@ -1,15 +1,13 @@
-import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import { escape as quote } from 'mysql2';
 import { utf8 } from '../../../base/bytes.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
-import { slowDigest } from '../../../base/slow-digest.ts';
 import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { importRole, killRole } from '../../formats/protocol/kill-role.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
 import { MySqlServerError } from '../errors.ts';
+import { findMark, type KnownMarks, markOf, readHistory, writeHistory } from './password-record.ts';
 import { isHashOf, newHashOf } from './stored-password.ts';
 
 export interface AppAccount {
@@ -20,7 +18,12 @@ export interface AppAccount {
   readonly writtenMs?: number;
   /** The account may create other accounts, and grant its own privileges. */
   readonly isAdministrator?: boolean;
+  /** The account is not in MySQL, so only its password is recorded. */
+  readonly isFileOnly?: boolean;
 }
+
+/** `outdated`: the file's password is not the account's, and will not be applied. */
+export type AccountOutcome = 'settled' | 'outdated';
 
 /**
  * Privileges over data and schemas, none over the server (MySQL manual, "Privileges Provided by
@@ -106,17 +109,11 @@ const lockWaitSeconds = 1;
 /** Each statement waits for a quorum. */
 const statementTimeoutMs = scaledDeadline(30_000);
 
-export interface MatchedMark {
-  readonly mark: string;
-  readonly password: string;
-}
-
 interface EnsureOptions {
   readonly account: AppAccount;
   /** `ensureAppAccount` shortens its `lock_wait_timeout`. */
   readonly control: SqlConnection;
-  /** Caches, for each user, the last digest that matched a password. */
-  readonly matches: Map<string, MatchedMark>;
+  readonly matches: KnownMarks;
 }
 
 /** The state of an existing account. */
@@ -136,72 +133,144 @@ export interface FoundAccount {
 }
 
 /**
- * Creates the application account on a writable server, or applies the password file if that has
- * changed. Other changes made by SQL are kept. A salted digest of the applied password is stored in
- * the account's attributes, so that it replicates to every future primary and is dropped with the
- * account.
+ * Creates an account on a writable server, once in the life of the data, or applies a new password
+ * from its file. What SQL has changed or dropped stays so.
  */
-export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
+export async function ensureAppAccount(options: EnsureOptions): Promise<AccountOutcome> {
   const { account, control } = options;
-  const name = `${quote(account.user)}@'%'`;
-  const run = async (sql: string): Promise<void> => {
-    await control.query(sql, { timeoutMs: statementTimeoutMs });
+  await run(options, `SET SESSION lock_wait_timeout = ${lockWaitSeconds}`);
+  if (account.isFileOnly === true) return await recordFileOnly(options);
+  const key = { section: 'accounts', user: account.user } as const;
+  const history = await readHistory(control, key);
+  const found = await findAccount(control, account.user);
+  if (history === null && (found === null || isUnfinished(found))) {
+    await writeHistory(control, key, { marks: [await createAccount(options)] });
+    return 'settled';
+  }
+  if (found === null) return 'settled';
+  // An account that SQL has created again has no mark, and keeps the privileges that it was given.
+  if (history === null || found.mark !== null) await addDuePrivileges(found, options);
+  // Version 0.7.0 and earlier keep only the last mark, and only in the account.
+  const marks = [...new Set([found.mark ?? [], history?.marks ?? []].flat())];
+  if (marks.length !== history?.marks.length) await writeHistory(control, key, { marks });
+  return await followFile({ ...found, marks }, options);
+}
+
+/** A password is applied only if no file has had it before, and its file is the latest word. */
+async function followFile(
+  found: FoundAccount & { readonly marks: readonly string[] },
+  options: EnsureOptions,
+): Promise<AccountOutcome> {
+  const { account, control, matches } = options;
+  const { user, password, writtenMs = 0 } = account;
+  const used = await findMark(password, found.marks, matches);
+  if (used === found.mark) return 'settled';
+  const mark = used ?? (await markOf(password, found.marks[0], matches));
+  const [isCurrent, isRetained] = await Promise.all(
+    found.hashes.map((hash) => isHashOf(hash, utf8(password))),
+  );
+  const isNewer = writtenMs === 0 ? found.mark !== null : writtenMs > found.passwordChangedMs;
+  const isDue = used === undefined && isNewer && !isCurrent && !isRetained;
+  const isMarked = isCurrent || found.mark === null;
+  if (isDue) await setPassword(options, attributeClauseOf(account, mark));
+  else if (isMarked)
+    await run(options, `ALTER USER ${nameOf(account)} ${attributeClauseOf(account, mark)}`);
+  if (used === undefined)
+    await writeHistory(control, { section: 'accounts', user }, { marks: [mark, ...found.marks] });
+  return isDue || isMarked || isRetained ? 'settled' : 'outdated';
+}
+
+/** The newest file has the valid password. Each node refuses the others. */
+async function recordFileOnly(options: EnsureOptions): Promise<AccountOutcome> {
+  const { account, control, matches } = options;
+  const key = { section: 'consumers', user: account.user } as const;
+  const { marks = [], writtenMs: newestMs = 0 } = (await readHistory(control, key)) ?? {};
+  if ((await findMark(account.password, marks, matches)) !== undefined) return 'settled';
+  const mark = await markOf(account.password, marks[0], matches);
+  const [row] = await control.query('SELECT UNIX_TIMESTAMP(NOW(3)) AS now', {
+    timeoutMs: statementTimeoutMs,
+  });
+  // A file that is dated in the future would keep every later password out.
+  const nowMs = Number(row?.['now']) * 1000;
+  const writtenMs = Math.floor(Math.min(account.writtenMs || nowMs, nowMs));
+  await writeHistory(control, key, {
+    marks: marks.toSpliced(writtenMs >= newestMs ? 0 : 1, 0, mark),
+    writtenMs: Math.max(writtenMs, newestMs),
+  });
+  return 'settled';
+}
+
+/** The account stays locked until it is complete. Returns the mark of its password. */
+async function createAccount(options: EnsureOptions): Promise<string> {
+  const { account, matches } = options;
+  const name = nameOf(account);
+  const runAll = async (...statements: readonly string[]): Promise<void> => {
+    for (const sql of statements) await run(options, sql);
   };
-  const grant = async (fixed: readonly string[], dynamic: readonly string[]): Promise<void> => {
-    const names = [...fixed, ...(await knownPrivileges(control, dynamic))];
-    await run(`GRANT ${names.join(', ')} ON *.* TO ${name} WITH GRANT OPTION`);
-  };
-  const setPassword = async (clauses: string): Promise<void> => {
-    const alter = `ALTER USER ${name} IDENTIFIED WITH caching_sha2_password`;
-    try {
-      await run(`${alter} BY ${quote(account.password)} ${clauses}`);
-    } catch (thrown) {
-      if (!(thrown instanceof MySqlServerError && policyErrors.includes(thrown.serverErrorNumber)))
-        throw thrown;
-      // The file decides. MySQL applies no policy to a hash, and the account keeps its policy.
-      await run(`${alter} AS ${quote(await hashInServerFormat(options))} ${clauses}`);
-    }
-  };
-  await run(`SET SESSION lock_wait_timeout = ${lockWaitSeconds}`);
-  const found = await findAccount(options);
-  if (found === null || isUnfinished(found)) {
+  await runAll(
     // A password policy refuses an empty password, and does not apply to a generated one.
-    await run(
-      `CREATE USER IF NOT EXISTS ${name} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ACCOUNT LOCK`,
-    );
+    `CREATE USER IF NOT EXISTS ${name} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ACCOUNT LOCK`,
     // Without seeing `mysql`, mysqldump leaves out all databases, and says nothing.
-    await run(`GRANT ${privileges}, SHOW DATABASES ON *.* TO ${name}`);
-    if (account.isAdministrator === true) {
-      const dynamic = [...dynamicPrivileges, ...addedDynamicPrivileges];
-      await grant([administrativePrivileges, addedPrivileges], dynamic);
-    }
-    // The `mysql` schema holds accounts and replication state. `partial_revokes` allows excluding
-    // it from a global grant.
-    await run(`REVOKE ${privileges} ON \`mysql\`.* FROM ${name}`);
-    if (account.isAdministrator === true) {
-      await run(`GRANT ${readingPrivileges} ON \`mysql\`.* TO ${name}`);
-      for (const table of timeZoneTables)
-        await run(`GRANT INSERT, DROP ON \`mysql\`.${table} TO ${name}`);
-      await run(`CREATE ROLE IF NOT EXISTS '${importRole}', '${killRole}'`);
-      await run(`GRANT CONNECTION_ADMIN ON *.* TO '${killRole}' WITH GRANT OPTION`);
-      await run(`GRANT REPLICATION_APPLIER ON *.* TO '${importRole}'`);
-      await run(`GRANT '${importRole}', '${killRole}' TO ${name}`);
-    }
-    await setPassword(`ACCOUNT UNLOCK ${await attributeClauseOf(account)}`);
-    return;
+    `GRANT ${privileges}, SHOW DATABASES ON *.* TO ${name}`,
+  );
+  if (account.isAdministrator === true) {
+    const dynamic = [...dynamicPrivileges, ...addedDynamicPrivileges];
+    await grant(options, [administrativePrivileges, addedPrivileges], dynamic);
   }
-  if (account.isAdministrator === true && found.isDuePrivileges) {
-    // Changes nothing here. An external replica without the account would stop at the GRANT.
-    await run(`CREATE ROLE IF NOT EXISTS ${name}`);
-    await grant([addedPrivileges], addedDynamicPrivileges);
-    await run(`ALTER USER ${name} ATTRIBUTE '${JSON.stringify(addedAttribute)}'`);
+  // The `mysql` schema holds accounts and replication state. `partial_revokes` allows excluding
+  // it from a global grant.
+  await runAll(`REVOKE ${privileges} ON \`mysql\`.* FROM ${name}`);
+  if (account.isAdministrator === true)
+    await runAll(
+      `GRANT ${readingPrivileges} ON \`mysql\`.* TO ${name}`,
+      ...timeZoneTables.map((table) => `GRANT INSERT, DROP ON \`mysql\`.${table} TO ${name}`),
+      `CREATE ROLE IF NOT EXISTS '${importRole}', '${killRole}'`,
+      `GRANT CONNECTION_ADMIN ON *.* TO '${killRole}' WITH GRANT OPTION`,
+      `GRANT REPLICATION_APPLIER ON *.* TO '${importRole}'`,
+      `GRANT '${importRole}', '${killRole}' TO ${name}`,
+    );
+  const mark = await markOf(account.password, undefined, matches);
+  await setPassword(options, `ACCOUNT UNLOCK ${attributeClauseOf(account, mark)}`);
+  return mark;
+}
+
+async function addDuePrivileges(found: FoundAccount, options: EnsureOptions): Promise<void> {
+  if (options.account.isAdministrator !== true || !found.isDuePrivileges) return;
+  const name = nameOf(options.account);
+  // Changes nothing here. An external replica without the account would stop at the GRANT.
+  await run(options, `CREATE ROLE IF NOT EXISTS ${name}`);
+  await grant(options, [addedPrivileges], addedDynamicPrivileges);
+  await run(options, `ALTER USER ${name} ATTRIBUTE '${JSON.stringify(addedAttribute)}'`);
+}
+
+async function grant(
+  options: EnsureOptions,
+  fixed: readonly string[],
+  dynamic: readonly string[],
+): Promise<void> {
+  const names = [...fixed, ...(await knownPrivileges(options.control, dynamic))].join(', ');
+  await run(options, `GRANT ${names} ON *.* TO ${nameOf(options.account)} WITH GRANT OPTION`);
+}
+
+async function setPassword(options: EnsureOptions, clauses: string): Promise<void> {
+  const { account } = options;
+  const alter = `ALTER USER ${nameOf(account)} IDENTIFIED WITH caching_sha2_password`;
+  try {
+    await run(options, `${alter} BY ${quote(account.password)} ${clauses}`);
+  } catch (thrown) {
+    if (!(thrown instanceof MySqlServerError && policyErrors.includes(thrown.serverErrorNumber)))
+      throw thrown;
+    // The file decides. MySQL applies no policy to a hash, and the account keeps its policy.
+    await run(options, `${alter} AS ${quote(await hashInServerFormat(options))} ${clauses}`);
   }
-  if (found.mark !== null && (await isMarkOf(found.mark, options))) return;
-  if (found.mark !== null || (await isFileNewer(found, options))) {
-    await setPassword(await attributeClauseOf(account));
-    return;
-  }
-  await run(`ALTER USER ${name} ${await attributeClauseOf(account)}`);
+}
+
+async function run({ control }: EnsureOptions, sql: string): Promise<void> {
+  await control.query(sql, { timeoutMs: statementTimeoutMs });
+}
+
+function nameOf({ user }: AppAccount): string {
+  return `${quote(user)}@'%'`;
 }
 
 /**
@@ -209,8 +278,13 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
  * nothing on the server.
  */
 export async function previewAppAccount(options: EnsureOptions): Promise<void> {
-  const mark = (await findAccount(options))?.mark ?? null;
-  if (mark !== null) await isMarkOf(mark, options);
+  const { account, control, matches } = options;
+  const { user, password, isFileOnly } = account;
+  const history = await readHistory(control, {
+    section: isFileOnly ? 'consumers' : 'accounts',
+    user,
+  });
+  await findMark(password, history?.marks ?? [], matches);
 }
 
 /** Those of the dynamic privileges that this version of MySQL has. */
@@ -233,17 +307,6 @@ export function isUnfinished({ mark, isLocked, isComplete }: FoundAccount): bool
   return mark === null && isLocked && !isComplete;
 }
 
-/**
- * For an account without a digest, which SQL or version 0.1.0a has created: whether the file
- * has a newer password.
- */
-async function isFileNewer(found: FoundAccount, options: EnsureOptions): Promise<boolean> {
-  const { password, writtenMs = 0 } = options.account;
-  if (writtenMs <= found.passwordChangedMs) return false;
-  const matches = await Promise.all(found.hashes.map((hash) => isHashOf(hash, utf8(password))));
-  return !matches.includes(true);
-}
-
 /** Older versions of MySQL have no choice of formats. */
 async function hashInServerFormat({ account, control }: EnsureOptions): Promise<string> {
   const [row] = await control.query(
@@ -256,7 +319,10 @@ async function hashInServerFormat({ account, control }: EnsureOptions): Promise<
   return await newHashOf(utf8(account.password), { format, rounds: Number(textOf(row, 'rounds')) });
 }
 
-async function findAccount({ account, control }: EnsureOptions): Promise<FoundAccount | null> {
+export async function findAccount(
+  control: SqlConnection,
+  user: string,
+): Promise<FoundAccount | null> {
   const [row] = await control.query(
     `SELECT User_attributes->>'$.metadata.binraft.applied' AS mark, account_locked AS locked,
        JSON_CONTAINS_PATH(User_attributes, 'one', '$.Restrictions') AS complete,
@@ -265,7 +331,7 @@ async function findAccount({ account, control }: EnsureOptions): Promise<FoundAc
        UNIX_TIMESTAMP(password_last_changed) AS changed, authentication_string AS password,
        User_attributes->>'$.additional_password' AS retained
      FROM mysql.user WHERE User = ? AND Host = '%'`,
-    { values: [account.user], timeoutMs: statementTimeoutMs },
+    { values: [user], timeoutMs: statementTimeoutMs },
   );
   return row === undefined ? null : foundAccountOf(row);
 }
@@ -282,24 +348,7 @@ function foundAccountOf(row: SqlRow): FoundAccount {
   };
 }
 
-const saltBytes = 12;
-const digestBytes = 24;
-
-/** The digest is slow, so that a user who can read accounts cannot guess the password. */
-async function attributeClauseOf({ password, isAdministrator }: AppAccount): Promise<string> {
-  const salt = randomBytes(saltBytes);
-  const digest = await slowDigest(password, salt, digestBytes);
-  const applied = `${salt.toString('base64url')}.${digest.toString('base64url')}`;
+/** Version 0.7.0 applies its file unless the account has the mark of that password. */
+function attributeClauseOf({ isAdministrator }: AppAccount, applied: string): string {
   return `ATTRIBUTE ${quote(JSON.stringify({ binraft: { applied }, ...(isAdministrator && addedAttribute) }))}`;
-}
-
-async function isMarkOf(mark: string, { account, matches }: EnsureOptions): Promise<boolean> {
-  const { user, password } = account;
-  if (isDeepStrictEqual(matches.get(user), { mark, password })) return true;
-  const [salt = '', storedDigest = ''] = mark.split('.');
-  const digest = await slowDigest(password, Buffer.from(salt, 'base64url'), digestBytes);
-  const expected = Buffer.from(storedDigest, 'base64url');
-  const isMatch = expected.length === digestBytes && timingSafeEqual(expected, digest);
-  if (isMatch) matches.set(user, { mark, password });
-  return isMatch;
 }

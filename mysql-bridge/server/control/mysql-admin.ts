@@ -15,9 +15,9 @@ import type { ApplierBlocker } from '../../replication/role/core/reader-holds.ts
 import type { Bypasses, RestoredSettings } from '../../replication/role/core/server-trust.ts';
 import { type AccountReader, accountReader } from '../accounts/account-reader.ts';
 import {
+  type AccountOutcome,
   type AppAccount,
   ensureAppAccount,
-  type MatchedMark,
   previewAppAccount,
 } from '../accounts/app-account.ts';
 import type { CheckedRole } from '../config/required-settings.ts';
@@ -122,7 +122,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #locks: SqlConnection;
   readonly #settings: SettingsKeeper;
   readonly #binlogSwitch: BinlogSwitch;
-  readonly #matches = new Map<string, MatchedMark>();
+  readonly #matches = new Map<string, string>();
   #role: CheckedRole | 'changing' = 'replica';
   /** The source from which the server replicates. */
   #source: SourceAddress | null = null;
@@ -436,9 +436,9 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     await kill(this.#accounts, `KILL QUERY ${connectionId}`);
   }
 
-  async ensureAppAccount(account: AppAccount): Promise<void> {
+  async ensureAppAccount(account: AppAccount): Promise<AccountOutcome> {
     const matches = this.#matches;
-    await ensureAppAccount({ account, matches, control: this.#accountChanges });
+    return await ensureAppAccount({ account, matches, control: this.#accountChanges });
   }
 
   async previewAppAccount(account: AppAccount): Promise<void> {

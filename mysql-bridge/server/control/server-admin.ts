@@ -4,7 +4,7 @@ import type { CommitWaits } from '../../replication/role/core/commit-progress.ts
 import type { ApplierBlocker } from '../../replication/role/core/reader-holds.ts';
 import type { Bypasses, RestoredSettings } from '../../replication/role/core/server-trust.ts';
 import type { AccountReader } from '../accounts/account-reader.ts';
-import type { AppAccount } from '../accounts/app-account.ts';
+import type { AccountOutcome, AppAccount } from '../accounts/app-account.ts';
 import type { ServerHoldings } from '../sessions/session-holdings.ts';
 import type { ServerPulse } from './server-pulse.ts';
 
@@ -85,7 +85,7 @@ export interface ServerAdmin {
   killConnections(connectionIds: readonly number[]): Promise<void>;
   /** Ends the statement that this connection runs, if any. */
   killQuery(connectionId: number): Promise<void>;
-  ensureAppAccount(account: AppAccount): Promise<void>;
+  ensureAppAccount(account: AppAccount): Promise<AccountOutcome>;
   /** Changes nothing on the server, and makes a later `ensureAppAccount` quicker. */
   previewAppAccount(account: AppAccount): Promise<void>;
   readonly accountReader: AccountReader;

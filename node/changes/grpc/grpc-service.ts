@@ -121,7 +121,9 @@ export class GrpcService {
   }
 
   #admit(call: IncomingCall): Promise<AdmittedCall> {
-    return this.#callers.admit(call, [this.#settings.binlogAccount, this.#settings.administrator]);
+    const { binlogAccount, administrator, isAdministratorChecked } = this.#settings;
+    const known = [binlogAccount, isAdministratorChecked ? null : administrator];
+    return this.#callers.admit(call, known);
   }
 
   /** Never rejects. */

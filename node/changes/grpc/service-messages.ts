@@ -20,8 +20,10 @@ import type { NodeEndpoint } from '../node-turns.ts';
 export interface ServiceSettings {
   readonly identity: PortCertificate;
   readonly binlogAccount: InternalAccount | null;
-  /** Null also while its account is locked. */
+  /** Null also while its account is locked, or has another password than its file. */
   readonly administrator: InternalAccount | null;
+  /** The primary checks the administrator's calls, like those of any MySQL account. */
+  readonly isAdministratorChecked?: boolean;
   /** It is valid only at `ownBinlogPort`. */
   readonly ownAccount: InternalAccount;
   readonly ownBinlogPort: NodeEndpoint;

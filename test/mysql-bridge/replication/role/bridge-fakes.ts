@@ -199,8 +199,9 @@ export class FakeAdmin implements ServerAdmin {
   previewAppAccount(): Promise<void> {
     return Promise.resolve();
   }
-  ensureAppAccount(): Promise<void> {
-    return this.#calls.make('app-account');
+  async ensureAppAccount(): Promise<'settled'> {
+    await this.#calls.make('app-account');
+    return 'settled';
   }
   readonly accountReader = {
     readAccounts: async () => [],
