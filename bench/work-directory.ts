@@ -1,5 +1,6 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { spaceOf } from '../base/disk-space.ts';
 import { isInMemory } from '../cli/bench/memory-disk.ts';
 import { BenchError } from './errors.ts';
 
@@ -15,14 +16,14 @@ export async function makeWorkDirectory(
   parent: string,
 ): Promise<AsyncDisposable & { readonly path: string }> {
   await mkdir(parent, { recursive: true });
-  const { bavail, bsize } = await statfs(parent);
+  const { freeBytes } = spaceOf(await statfs(parent));
   if (await isInMemory(parent)) {
     const message = `${parent} is in memory, where a sync costs nothing; name a folder on a disk with --data-dir`;
     throw new BenchError('BENCH_DISK', message);
   }
   await removeAbandoned(parent);
-  if (bavail * bsize < bytesNeeded) {
-    const free = Math.floor((bavail * bsize) / 1024 ** 3);
+  if (freeBytes < bytesNeeded) {
+    const free = Math.floor(freeBytes / 1024 ** 3);
     throw new BenchError(
       'BENCH_DISK',
       `${parent} has ${free} GiB free, 8 are needed; name another --data-dir`,

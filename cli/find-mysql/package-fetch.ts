@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, stat, statfs, writeFile } from 'node:fs/pr
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { spaceOf } from '../../base/disk-space.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
@@ -190,12 +191,12 @@ export class PackageFetch {
   }
 
   async #checkSpace(plan: readonly PlannedPackage[]): Promise<void> {
-    const { bavail, bsize } = await statfs(this.#work);
+    const { freeBytes } = spaceOf(await statfs(this.#work));
     const needed = totalBytes(plan) * unpackFactor;
-    if (bavail * bsize >= needed) return;
+    if (freeBytes >= needed) return;
     throw new FatalError(
       'DISK_FULL',
-      `${this.#options.cacheDirectory} has ${inMegabytes(bavail * bsize)} free, fetching packages needs ` +
+      `${this.#options.cacheDirectory} has ${inMegabytes(freeBytes)} free, fetching packages needs ` +
         `${inMegabytes(needed)}; free some space or set another cache directory`,
     );
   }

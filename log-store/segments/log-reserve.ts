@@ -1,5 +1,6 @@
 import { mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { spaceOf } from '../../base/disk-space.ts';
 import { replaceFile, syncDirectory, unfinishedPathOf } from '../../base/durable-files.ts';
 
 const mebibyte = 1024 * 1024;
@@ -25,8 +26,7 @@ export class LogReserve {
 
   /** The free space of the log's disk, without the reserve. */
   async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#storeDirectory);
-    return bavail * bsize;
+    return spaceOf(await statfs(this.#storeDirectory)).freeBytes;
   }
 
   /** Creates the files that are missing, as far as the disk has space. One call at a time. */

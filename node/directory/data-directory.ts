@@ -1,5 +1,6 @@
 import { existsSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { spaceOf } from '../../base/disk-space.ts';
 import { changeInTurn, replaceFile, replaceFileSync } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
@@ -142,8 +143,7 @@ function bytesToStart(directory: string): number {
 }
 
 function freeBytesOf(directory: string): number {
-  const { bavail, bsize } = statfsSync(directory);
-  return bavail * bsize;
+  return spaceOf(statfsSync(directory)).freeBytes;
 }
 
 /** The format of a directory that was claimed. */

@@ -223,8 +223,8 @@ test.skipIf(!isRoot)(
   async () => {
     const { readWritePort } = anotherThan('n1');
     const filler = join(directory, 'filler');
-    const { blocks, bavail, bsize } = statfsSync(directory);
-    resize(Math.ceil(((blocks - bavail) * bsize) / mebibyte) + 4);
+    const { blocks, bavail, frsize } = statfsSync(directory);
+    resize(Math.ceil(((blocks - bavail) * frsize) / mebibyte) + 4);
 
     const seen = await eventually(async () => {
       fillDisk(filler);

@@ -117,8 +117,8 @@ async function checksumOf({ node }: Host): Promise<string> {
 }
 
 function freeMiB({ node }: Host): number {
-  const { bavail, bsize } = statfsSync(node.directory);
-  return Math.floor((bavail * bsize) / mebibyte);
+  const { bavail, frsize } = statfsSync(node.directory);
+  return Math.floor((bavail * frsize) / mebibyte);
 }
 
 function print(line: string): void {

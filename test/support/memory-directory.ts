@@ -29,6 +29,6 @@ function isMemoryUsable(): boolean {
     .split('\n')
     .findLast((line) => line.includes(` ${memory} tmpfs rw`));
   if (mount === undefined || mount.includes('noexec')) return false;
-  const { bavail, bsize } = statfsSync(memory);
-  return bavail * bsize >= freeBytesMin;
+  const { bavail, frsize } = statfsSync(memory);
+  return bavail * frsize >= freeBytesMin;
 }

@@ -49,8 +49,8 @@ export class SmallDisk implements Disposable {
   /** Sizes a filler file so that `leftMebibytes` stay free, and returns its path. */
   fill(leftMebibytes: number): string {
     const filler = this.reach(join(this.#directory, 'filler'));
-    const { bavail, bsize } = statfsSync(this.reach(this.#directory));
-    const bytes = bavail * bsize - leftMebibytes * 1024 * 1024;
+    const { bavail, frsize } = statfsSync(this.reach(this.#directory));
+    const bytes = bavail * frsize - leftMebibytes * 1024 * 1024;
     try {
       if (bytes < 0) truncateSync(filler, statSync(filler).size + bytes);
       else appendFileSync(filler, Buffer.alloc(bytes));

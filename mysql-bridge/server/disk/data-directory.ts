@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { lstat, mkdir, open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { escape as quote } from 'mysql2';
+import { spaceOf } from '../../../base/disk-space.ts';
 import { syncDirectory } from '../../../base/durable-files.ts';
 import { FatalError } from '../../../base/fatal.ts';
 import { listTree } from '../../../base/list-tree.ts';
@@ -149,8 +150,7 @@ export async function rebuildFaultOf(
 /** A directory that does not exist yet has the free space of its parent. */
 export async function freeBytesOf(directory: string): Promise<number> {
   if (!(await pathExists(directory))) return await freeBytesOf(dirname(directory));
-  const { bavail, bsize } = await statfs(directory);
-  return bavail * bsize;
+  return spaceOf(await statfs(directory)).freeBytes;
 }
 
 /**

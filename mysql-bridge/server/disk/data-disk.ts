@@ -3,6 +3,7 @@ import { type FileHandle, open, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, type Clock } from '../../../base/clock.ts';
 import { lacksDescriptors } from '../../../base/descriptors.ts';
+import { spaceOf } from '../../../base/disk-space.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import type { ServerDiskFault } from '../mysql-server.ts';
 import { ReadMeter } from './read-meter.ts';
@@ -96,8 +97,7 @@ export class DataDisk {
   }
 
   async #freeBytes(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#directory);
-    return bavail * bsize;
+    return spaceOf(await statfs(this.#directory)).freeBytes;
   }
 
   /**

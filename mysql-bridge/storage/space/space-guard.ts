@@ -2,6 +2,7 @@ import { stat, statfs } from 'node:fs/promises';
 import { backgroundTasks } from '../../../base/background-tasks.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { spaceOf } from '../../../base/disk-space.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
@@ -173,9 +174,6 @@ export class SpaceGuard {
 }
 
 async function diskOf(directory: string): Promise<Omit<WatchedDisk, 'commitCopies'>> {
-  const [{ dev }, { bavail, blocks, bsize }] = await Promise.all([
-    stat(directory),
-    statfs(directory),
-  ]);
-  return { device: dev, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  const [{ dev }, disk] = await Promise.all([stat(directory), statfs(directory)]);
+  return { device: dev, ...spaceOf(disk) };
 }

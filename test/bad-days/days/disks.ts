@@ -132,8 +132,8 @@ async function freeze({ id, volume, mountPoint }: Host, forSeconds: number): Pro
 }
 
 async function freeMiBOf({ mountPoint }: Host): Promise<number> {
-  const { bavail, bsize } = await statfs(mountPoint);
-  return (bavail * bsize) / mebibyte;
+  const { bavail, frsize } = await statfs(mountPoint);
+  return (bavail * frsize) / mebibyte;
 }
 
 /** Takes the rest of the space until the trouble ends. */

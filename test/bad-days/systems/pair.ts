@@ -56,7 +56,7 @@ export async function startPair(setup: Setup = {}): Promise<Pair> {
 
 /** On one real disk, each host would wait for the writes of the others. */
 function parentDirectory(): string {
-  const { bavail, bsize } = statfsSync('/dev/shm');
-  const isRoomy = bavail * bsize >= 8 * 1024 ** 3;
+  const { bavail, frsize } = statfsSync('/dev/shm');
+  const isRoomy = bavail * frsize >= 8 * 1024 ** 3;
   return isRoomy && process.env['TMPDIR'] === undefined ? '/dev/shm' : tmpdir();
 }

@@ -267,8 +267,8 @@ async function fillDisk(mountPoint: string): Promise<void> {
 }
 
 function freeBytes(mountPoint: string): number {
-  const { bavail, bsize } = statfsSync(mountPoint);
-  return bavail * bsize;
+  const { bavail, frsize } = statfsSync(mountPoint);
+  return bavail * frsize;
 }
 
 /** The error code of a synced test write; null if the write succeeds. */
