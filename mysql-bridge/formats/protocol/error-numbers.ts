@@ -111,6 +111,7 @@ export const ErrorNumber = {
   /** MySQL 8.4 also gives it, at random, for a login to an account that does not exist. */
   pluginNotLoaded: 1524,
   wrongValue: 1525,
+  createFilegroupFailed: 1528,
   eventAlreadyExists: 1537,
   eventDoesNotExist: 1539,
   dupEntryWithKeyName: 1586,
@@ -159,9 +160,11 @@ export const ErrorNumber = {
   lockNowait: 3572,
   illegalPrivilegeLevel: 3619,
   credentialsContradictToHistory: 3638,
+  diskFullNowait: 3675,
   nonBooleanExprForCheckConstraint: 3812,
   cantStopReplicaDuringBackup: 3857,
   schemaAccessRestricted: 3879,
+  noSessionTemp: 3884,
   statementNotInRowFormat: 3944,
   diagnosticsOutOfMemory: 3950,
   accountBlockedByPasswordLock: 3955,
@@ -171,4 +174,6 @@ export const ErrorNumber = {
   replicaRelayLogReadFailure: 13121,
   replicaRelayLogWriteFailure: 13122,
   serverReplicaAmInitRepository: 13124,
+  serverRecordFileFull: 13132,
+  serverDiskFullNowait: 13133,
 } as const;

@@ -49,8 +49,14 @@ const transientErrors: readonly (readonly [lacks: string, numbers: readonly numb
       ErrorNumber.recordFileFull,
       ErrorNumber.tempFileWriteFailure,
       ErrorNumber.innodbUndoLogFull,
+      ErrorNumber.diskFullNowait,
+      ErrorNumber.noSessionTemp,
+      ErrorNumber.serverRecordFileFull,
+      ErrorNumber.serverDiskFullNowait,
     ],
   ],
+  // On a full disk, CREATE TABLESPACE fails without naming the cause.
+  ['disk space, or a free path for the file', [ErrorNumber.createFilegroupFailed]],
   [
     memory,
     [
@@ -147,10 +153,12 @@ const refusals: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * File and engine errors have many MySQL numbers, but their text names ENOSPC, EDQUOT or ENOMEM.
+ * File and engine errors have many MySQL numbers, but their text names ENOSPC, EDQUOT or ENOMEM,
+ * or an engine's own code for them.
  */
-const noDiskSpace = /\berr(?:or|no):? (?:28|122)\b|No space left|quota exceeded/i;
-const noMemory = /\berr(?:or|no):? 12\b|Cannot allocate memory/i;
+const noDiskSpace =
+  /\berr(?:or|no):? (?:28|122|135|136|189|204|205)\b|No space left|quota exceeded/i;
+const noMemory = /\berr(?:or|no):? (?:12|128|194)\b|Cannot allocate memory/i;
 /** These errors quote a duplicate or a wrong value, which can be any text. */
 const valueErrors: ReadonlySet<number> = new Set([
   ErrorNumber.dupEntry,

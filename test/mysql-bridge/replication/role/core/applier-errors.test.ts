@@ -65,6 +65,36 @@ test.for([
     "Can't create table 't' (errno: 12 - Cannot allocate memory)",
     { kind: 'passing', lacks: 'memory' },
   ],
+  [
+    3675,
+    "Create table/tablespace 'n' failed, as disk is full",
+    { kind: 'passing', lacks: 'free disk space' },
+  ],
+  [
+    13133,
+    "Create table/tablespace 'n' failed, as disk is full.",
+    { kind: 'passing', lacks: 'free disk space' },
+  ],
+  [
+    3884,
+    'Storage engine could not allocate temporary tablespace for this session.',
+    { kind: 'passing', lacks: 'free disk space' },
+  ],
+  [
+    3,
+    "Error writing file 'psyfd=21' (OS errno 28 - No space left on device)",
+    { kind: 'passing', lacks: 'free disk space' },
+  ],
+  [
+    1030,
+    "Got error 204 - 'No more room in disk' from storage engine",
+    { kind: 'passing', lacks: 'free disk space' },
+  ],
+  [
+    1528,
+    'Failed to create TABLESPACE ts',
+    { kind: 'passing', lacks: 'disk space, or a free path for the file' },
+  ],
   [1205, 'Lock wait timeout exceeded', { kind: 'passing', lacks: 'a lock' }],
   [1317, 'Query execution was interrupted', { kind: 'passing', lacks: 'another try' }],
   [13121, 'Relay log read failure', { kind: 'relay-log' }],
