@@ -1,7 +1,9 @@
 import { connect } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import * as fc from 'fast-check';
 import type { Connection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
+import { accountsFor } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { runInOwnNetwork } from '../support/own-network.ts';
 import { accountBy, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';
@@ -78,6 +80,70 @@ test("the host of an account is matched against the client's address, as on a pl
   await expect(connection.changeUser({ user: 'split', password: 'p' })).rejects.toThrow(
     "Access denied for user 'split'@'::1'",
   );
+});
+
+const clients = ['127.0.0.1', '127.0.0.5', '127.129.0.15'];
+const networks = ['0.0.0.0', '64.0.0.0', '127.0.0.0', '127.128.0.0', '127.0.0.4', ...clients];
+const masks = [
+  ...['', '/', '/0', '/1', '/2', '/8', '/9', '/30', '/32', '/33', '/8/8', '/-0', '/8x', '/%'],
+  ...['0.0.0.0', '128.0.0.0', '255.0.0.0', '255.0.255.0', '255.255.255.255'].map(
+    (one) => `/${one}`,
+  ),
+];
+const writtenHosts = networks.flatMap((network) => masks.map((mask) => network + mask));
+
+/** A host in which something is inserted at one place, or replaces a few characters there. */
+const changedHost = fc
+  .tuple(
+    fc.constantFrom(...clients, '127.0.0.0/8', '0.0.0.0/1', '127.0.0.0/255.0.0.0'),
+    fc.nat(12),
+    fc.constantFrom(0, 0, 1, 1, 2, 20),
+    fc.constantFrom('%', '%', '%', '_', '_', '%%', '_%', '%_', '0', '000', '+', '-', ' ', '\\'),
+  )
+  .map(([host, at, replaced, text]) => host.slice(0, at) + text + host.slice(at + replaced));
+
+test('generated hosts match and rank as on a plain server, also at the proxy', async () => {
+  await using server = await startAppServer(1);
+  await using proxy = await startProxy({ addresses, ...server.logins });
+  serve(proxy, server);
+  const root = await server.connect();
+  // With an account for every host, the server looks at the user before it refuses a client.
+  await root.query("CREATE USER anybody@'%' ACCOUNT LOCK");
+  const create = (user: string, host: string): Promise<unknown> =>
+    root.query("CREATE USER IF NOT EXISTS ?@? IDENTIFIED BY 'p'", [user, host]);
+  const faults: string[] = [];
+  /** Returns whether the plain server admits the user. */
+  const compare = async (user: string, from: string): Promise<boolean> => {
+    const [rows] = await root.query('SELECT user, host FROM mysql.user WHERE user = ?', [user]);
+    const accounts = rows as { user: string; host: string }[];
+    const plain = await accountOf({ port: server.server.port, user, from });
+    const proxied = await accountOf({ port: proxy.proxy.ports.readWrite, user, from });
+    const expected = accountsFor(accounts, { user, address: from }).map(
+      (one) => `${user}@${one.host}`,
+    );
+    const isAdmitted = plain.startsWith(`${user}@`);
+    const isExpected = isAdmitted ? expected.includes(plain) : expected.length === 0;
+    if (!isExpected || (isAdmitted ? proxied !== plain : proxied.startsWith(`${user}@`)))
+      faults.push(
+        JSON.stringify({ from, hosts: accounts.map(({ host }) => host), plain, proxied, expected }),
+      );
+    return isAdmitted;
+  };
+
+  const admitting = new Set<string>();
+  const changedHosts = await fc.sample(changedHost, { numRuns: 200 });
+  for (const [at, host] of [...new Set([...writtenHosts, ...changedHosts])].entries()) {
+    await create(`one${at}`, host);
+    for (const from of clients) if (await compare(`one${at}`, from)) admitting.add(host);
+  }
+  const groups = fc.shuffledSubarray([...admitting], { minLength: 2, maxLength: 4 });
+  for (const [at, hosts] of (await fc.sample(groups, { numRuns: 120 })).entries()) {
+    for (const host of hosts) await create(`many${at}`, host);
+    for (const from of clients) await compare(`many${at}`, from);
+  }
+
+  expect(faults).toEqual([]);
+  expect(admitting).toContain('0.0.0.0/1');
 });
 
 test("an account for the node's network admits only clients from that network", () => {

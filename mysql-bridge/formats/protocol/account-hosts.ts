@@ -54,10 +54,18 @@ const forms = { address: 0, prefix: 1, mask: 2 } as const;
 export function matchesHost(host: string, address: string): boolean {
   const pattern = patternOf(host);
   if (pattern.kind === 'text') {
-    return pattern.text === '' || isLike(address.toLowerCase(), pattern.text.toLowerCase());
+    return pattern.text === '' || isLike(address.toLowerCase(), asLike(pattern.text));
   }
   const number = ipv4Number(address);
   return number !== null && (number & pattern.mask) >>> 0 === pattern.network;
+}
+
+/** In a host, a `_` that follows a `%` stands for a character only at the very end. */
+function asLike(host: string): string {
+  return host.toLowerCase().replaceAll(/\\.|%[%_]+/g, (part, at: number) => {
+    if (!part.startsWith('%')) return part;
+    return part.includes('_') && at + part.length === host.length ? '%_' : '%';
+  });
 }
 
 /**
@@ -92,24 +100,34 @@ function compareRanks(left: readonly number[], right: readonly number[]): number
 /** Smaller is more specific. */
 function rankOf(host: string): readonly number[] {
   const pattern = patternOf(host);
-  if (pattern.kind === 'network') return [forms[pattern.form], wholeMask - pattern.mask];
-  const { text } = pattern;
-  const wildcardAt = text.search(/(?<!\\)[%_]/);
-  if (wildcardAt === -1 && text !== '') return [3, 0];
+  // MySQL ranks a network that begins at 0.0.0.0 like a name.
+  if (pattern.kind === 'network' && pattern.network !== 0)
+    return [forms[pattern.form], wholeMask - pattern.mask];
+  // It ranks `10.0.0.1%` as the last of the addresses, and so before every network.
+  const [, start = ''] = /^([\d.]+)[^\d./]/.exec(withPlainNumbers(host)) ?? [];
+  if (ipv4Number(start)) return [forms.address, wholeMask];
+  const wildcardAt = host.search(/(?<!\\)[%_]/);
+  if (wildcardAt === -1 && host !== '') return [3, 0];
   // The earlier the first wildcard, the less specific. `%` and the empty host come last.
-  return [4, text === '' ? 2 : text === '%' ? 1 : -wildcardAt];
+  return [4, host === '' ? 2 : host === '%' ? 1 : -wildcardAt];
+}
+
+/** MySQL allows spaces, a sign and zeros before each number of an address or a mask. */
+function withPlainNumbers(host: string): string {
+  return host.replaceAll(/(?<=^|[./])\s*(?:\+|-(?=0+(?!\d)))?0*(?=\d)/g, '');
 }
 
 function patternOf(host: string): HostPattern {
-  const [addressText = '', maskText] = host.split('/');
+  const [addressText = '', maskText, rest] = withPlainNumbers(host).split('/');
   const network = ipv4Number(addressText);
   const text = { kind: 'text', text: host } as const;
-  // MySQL does not treat 0.0.0.0 as an address, whatever its mask.
-  if (network === null || network === 0) return text;
+  if (network === null || rest !== undefined) return text;
   if (maskText === undefined) return { kind: 'network', network, mask: wholeMask, form: 'address' };
   const form = maskText.includes('.') ? 'mask' : 'prefix';
   const mask = form === 'mask' ? ipv4Number(maskText) : prefixMask(maskText);
-  return mask === null || !isPrefix(mask) ? text : { kind: 'network', network, mask, form };
+  return mask === null || mask === 0 || !isPrefix(mask)
+    ? text
+    : { kind: 'network', network, mask, form };
 }
 
 function prefixMask(text: string): number | null {
