@@ -22,6 +22,8 @@ export interface UserLookup {
   readonly passwords: readonly Uint8Array[];
   /** See `ProxyOptions.readPasswordKey`. */
   readonly passwordKey: string | null;
+  /** See `ProxyOptions.mayLogIn`. */
+  readonly isBehind?: boolean;
 }
 
 interface Question {

@@ -106,10 +106,10 @@ export class NodeProxy implements ProxyContract {
     const waiters = new LockWaiters((blockers) => this.#holdings.lockWaits(blockers));
     this.#services = {
       lookUpUser: async ({ user, hasTls }) => {
-        if ((await options.mayLogIn?.(user)) === false) return null;
+        const isBehind = (await options.mayLogIn?.(user)) === false;
         const lookup = await accounts.ask(user, { hasTls });
         await this.#admission?.catchUpWith(lookup?.accounts ?? []);
-        return lookup;
+        return lookup && isBehind ? { ...lookup, isBehind } : lookup;
       },
       rememberPassword: async ({ user, password }) => accounts.remember(user, password),
       survey: () => this.#holdings.survey(),

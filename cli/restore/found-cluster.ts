@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
@@ -203,6 +203,7 @@ export async function installFounder(
     entries: [],
   });
   await rm(directory, { recursive: true, force: true });
+  await renewPasswordFiles(config, clock);
   // The other nodes clone this one, also if some member of the new cluster never starts.
   claimDataDirectory(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
   await syncDirectory(dataDirectory);
@@ -218,11 +219,21 @@ function startAfter(oldIndex: number): EntryId {
   return { index: logIndex(index), term: term(1) };
 }
 
+/**
+ * A primary applies no file that is older than the account's password, and the hosts may have been
+ * prepared long ago. A file that is not this user's, such as a Secret of Kubernetes, stays as it is.
+ */
+async function renewPasswordFiles({ accounts }: NodeConfig, clock: Clock): Promise<void> {
+  const now = new Date(clock.wallMs());
+  for (const account of [accounts.app, accounts.administrator, accounts.binlog])
+    if (account !== null) await utimes(account.passwordFile, now, now).catch(() => undefined);
+}
+
 function passwordNotes({ accounts }: NodeConfig): readonly string[] {
   return [accounts.app, accounts.administrator].flatMap((account) =>
     account === null
       ? []
-      : `The password of ${account.user} becomes the one in ${shortPath(account.passwordFile)}. To keep the old password, write it into that file before the first start.`,
+      : `The password of ${account.user} becomes the one in ${shortPath(account.passwordFile)}, unless it has had that one before. To keep the old password, write it into that file before the first start.`,
   );
 }
 

@@ -26,6 +26,7 @@ existingSecret: ""
 
 tls:
   # A Secret with tls.crt and tls.key, to show to clients instead of the cluster's own certificate.
+  # With its ca.crt, commands in a pod verify the other pods.
   existingSecret: ""
 
 persistence:

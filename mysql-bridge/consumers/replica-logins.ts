@@ -18,7 +18,8 @@ export interface ReplicaLoginsOptions {
   readonly logger: Logger;
 }
 
-const waitMs = scaledDeadline(3000);
+/** It is not scaled, because it must end before `proxy.loginTimeoutMs`. */
+const waitMs = 3000;
 /** Replicas serve reads without a primary, so a silent one delays a login only this long. */
 const answerMs = scaledDeadline(1000);
 const retryMs = 100;

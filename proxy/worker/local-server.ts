@@ -6,6 +6,7 @@ import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/prot
 import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { tlsRequestFor, withTls } from '../../mysql-bridge/formats/protocol/tls-request.ts';
 import type { UserLookup } from '../account-lookups.ts';
+import type { ProxyClientError } from '../core/client-error.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { KnownPassword } from '../core/login/known-password.ts';
 import { GreetingReader } from '../core/login/login.ts';
@@ -174,11 +175,17 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     this.login = new LocalLogin(caller, way, this.#host);
     const risksLock = await this.login.risksLock(fields.proof, this.#exchange.nonce);
     if (this.destroyed) return;
-    if (this.#options.requiresTls === true && !caller.hasTls)
-      return this.#refuse(encodeClientError({ code: 'PROXY_TLS_REQUIRED', sequence }));
+    const obstacle = this.#obstacleOf(caller, lookup);
+    if (obstacle !== null) return this.#refuse(encodeClientError({ ...obstacle, sequence }));
     if (sourceHost === null || risksLock) return this.#refuse(this.login.refusal(sequence));
     if (isChange) this.#known = null;
     this.#pass(isChange ? packet : await this.#prepareFirst(packet, user, way));
+  }
+
+  #obstacleOf({ hasTls }: LocalCaller, { isBehind }: UserLookup): ProxyClientError | null {
+    if (this.#options.requiresTls === true && !hasTls) return { code: 'PROXY_TLS_REQUIRED' };
+    const detail = 'this replica has not yet applied a change of this account; try again';
+    return isBehind === true ? { code: 'PROXY_REPLICA_BEHIND', detail } : null;
   }
 
   #memoryOf({ address, hasTls }: LocalCaller, { collation, name }: LoginPacket): LoginMemory {

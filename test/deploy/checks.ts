@@ -4,7 +4,7 @@ import type { ClusterSummary } from '../../node/cluster/status/cluster-summary.t
 import { type ClusterStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
 import { hasCaughtUp, isServing } from '../../node/cluster/status/readiness.ts';
 import { eventually } from '../support/eventually.ts';
-import { startLoad } from './load.ts';
+import { type LoadLogin, startLoad } from './load.ts';
 
 // What the tests of the Compose file and of the systemd unit have in common.
 
@@ -45,11 +45,11 @@ export async function untilServed(host: string, password: string): Promise<void>
 /** Runs `faults` while `binraft fault-test` loads these hosts and checks every answer. */
 export async function underLoad(
   hosts: readonly string[],
-  password: string,
+  login: LoadLogin,
   faults: () => Promise<void>,
 ): Promise<void> {
   const at = (port: number): string => hosts.map((host) => `${host}:${port}`).join(',');
-  const stop = await startLoad(password, [`--cluster=${at(7101)}`, `--read-only=${at(7102)}`]);
+  const stop = await startLoad(login, [`--cluster=${at(7101)}`, `--read-only=${at(7102)}`]);
   await faults();
   const { verdict, acknowledgedWrites, lostWrites, staleReads, pauses } = await stop();
   const pauseMs = Math.round(Math.max(0, ...pauses.map(({ ms }) => ms)));

@@ -37,7 +37,7 @@ try {
   await step('another container verifies the name db', () =>
     queryAtDb('SELECT 1', 'VERIFY_IDENTITY'),
   );
-  await underLoad([host], await password(), async () => {
+  await underLoad([host], { password: await password() }, async () => {
     for (const id of nodeIds) await step(`${id} is killed`, () => lose(id, 'kill'));
     await step('the primary is stopped', async () => lose(await untilHealthy(status), 'stop'));
   });

@@ -7,16 +7,24 @@ import type { FaultTestResult } from '../../cli/fault-test/report/result-text.ts
 import { until } from '../support/eventually.ts';
 import { boxPaths } from './box.ts';
 
+/** The password of `app`, and the cluster's `ca.pem`, which only a load on other hosts needs. */
+export interface LoadLogin {
+  readonly password: string;
+  readonly authority?: string;
+}
+
 /** Starts the installed `binraft fault-test` with these options. The result stops it. */
 export async function startLoad(
-  appPassword: string,
+  { password, authority }: LoadLogin,
   options: readonly string[],
 ): Promise<() => Promise<FaultTestResult>> {
-  writeFileSync('/run/app.password', appPassword, { mode: 0o600 });
+  writeFileSync('/run/app.password', password, { mode: 0o600 });
+  if (authority !== undefined) writeFileSync('/run/ca.pem', authority);
   const child = spawn(join(boxPaths.installed, 'bin/binraft'), [
     ...['fault-test', '--until-stopped', '--rate=30', '--json', '--out=/var/log/fault-test'],
     ...options,
     '--password-file=/run/app.password',
+    ...(authority === undefined ? [] : ['--ca-file=/run/ca.pem']),
   ]);
   let progress = '';
   child.stderr.on('data', (chunk: Buffer) => {

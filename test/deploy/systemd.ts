@@ -40,7 +40,8 @@ try {
   for (const host of hosts) await step(`${host.name} is set up and started`, () => install(host));
   await healthy();
   const addresses = hosts.map(({ address }) => address);
-  await underLoad(addresses, password, async () => {
+  const authority = await hostWhere(() => true).shell('cat /var/lib/binraft/data/ca.pem');
+  await underLoad(addresses, { password, authority }, async () => {
     for (const host of hosts)
       await step(`${host.name} is ready when its restart returns`, () => restart(host));
     await step('a primary with a blocking session hands over when it stops', stopBlocked);

@@ -55,6 +55,9 @@ spec:
             {{- if $primary }}
             - { name: BINRAFT_PRIMARY_SERVICE, value: {{ $primary }} }
             {{- end }}
+            {{- if .Values.tls.existingSecret }}
+            - { name: BINRAFT_CA_FILE, value: /etc/binraft/tls/ca.crt }
+            {{- end }}
             {{- with .Values.s3.region }}
             - { name: AWS_REGION, value: {{ quote . }} }
             {{- end }}

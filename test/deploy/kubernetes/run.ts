@@ -90,7 +90,9 @@ async function runStep(name: string, step: Step): Promise<void> {
 
 async function runUnderLoad(steps: readonly [string, Step][]): Promise<void> {
   if (steps.length === 0) return;
-  const stopLoad = await startLoad(await site.db.password('app'), [
+  const password = await site.db.password('app');
+  const authority = await site.db.exec('cat', 'data/ca.pem');
+  const stopLoad = await startLoad({ password, authority }, [
     `--cluster=${await site.db.address('-primary')}:3306,${await site.db.address()}:3306`,
     `--read-only=${await site.db.address('-read-only')}:3306`,
   ]);

@@ -35,7 +35,9 @@ export async function upgradeUnderLoad(
     await mustRun(packageVersion);
   });
   const addresses = hosts.map(({ address }) => address);
-  await underLoad(addresses, await first.asNodeUser('cat app.password'), async () => {
+  const password = await first.asNodeUser('cat app.password');
+  const authority = await first.asNodeUser('cat data/ca.pem');
+  await underLoad(addresses, { password, authority }, async () => {
     await step('the next package is installed, and no node restarts', async () => {
       for (const host of hosts) await withoutRestart(host, () => installNext(host));
       await mustRun(packageVersion);

@@ -1,5 +1,5 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { FatalReason } from '../../../base/fatal.ts';
@@ -8,6 +8,7 @@ import { LinkProxies, proxyHost } from '../../../cli/fault-test/nemesis/link-pro
 import type { FaultNetwork } from '../../../cli/fault-test/nemesis/site.ts';
 import { ScratchCluster } from '../../../cli/scratch/scratch-cluster.ts';
 import type { NodeHosts } from '../../../cli/scratch/scratch-files.ts';
+import type { SqlTarget } from '../../../cli/scratch/sql-target.ts';
 import { until } from '../../support/eventually.ts';
 import { testInstallation } from '../../support/mysql-server.ts';
 import { kill, processesNaming } from '../../support/processes.ts';
@@ -191,6 +192,13 @@ export class RunningSite extends ScratchCluster<SiteNode> implements FaultSite {
     this.spares = [dead];
     this.start(name);
     return machine;
+  }
+
+  /** Nodes in namespaces are other hosts, which get a password only if they are verified. */
+  override get target(): SqlTarget {
+    if (this.#namespaces === null) return super.target;
+    const authority = readFileSync(join(this.#options.directory, 'ca.pem'), 'utf8');
+    return { ...super.target, authority };
   }
 
   asking(id: string): readonly string[] {
