@@ -111,6 +111,7 @@ test('generated hosts match and rank as on a plain server, also at the proxy', a
   await root.query("CREATE USER anybody@'%' ACCOUNT LOCK");
   const create = (user: string, host: string): Promise<unknown> =>
     root.query("CREATE USER IF NOT EXISTS ?@? IDENTIFIED BY 'p'", [user, host]);
+  const isMysql8 = String(await scalarOf(root, 'SELECT @@version')).startsWith('8.');
   const faults: string[] = [];
   /** Returns whether the plain server admits the user. */
   const compare = async (user: string, from: string): Promise<boolean> => {
@@ -118,11 +119,14 @@ test('generated hosts match and rank as on a plain server, also at the proxy', a
     const accounts = rows as { user: string; host: string }[];
     const plain = await accountOf({ port: server.server.port, user, from });
     const proxied = await accountOf({ port: proxy.proxy.ports.readWrite, user, from });
-    const expected = accountsFor(accounts, { user, address: from }).map(
+    const expected = accountsFor(accounts, { user, address: from }, isMysql8).map(
       (one) => `${user}@${one.host}`,
     );
     const isAdmitted = plain.startsWith(`${user}@`);
-    const isExpected = isAdmitted ? expected.includes(plain) : expected.length === 0;
+    // Whether this host admits anybody is left to the server.
+    const isExpected = isAdmitted
+      ? expected.includes(plain)
+      : expected.every((name) => !isMysql8 && /@0\.0\.0\.0\/-?0+$/.test(name));
     if (!isExpected || (isAdmitted ? proxied !== plain : proxied.startsWith(`${user}@`)))
       faults.push(
         JSON.stringify({ from, hosts: accounts.map(({ host }) => host), plain, proxied, expected }),

@@ -49,8 +49,12 @@ const wholeMask = 0xffff_ffff;
 const prefixBitsMax = 32;
 /** Patterns rank after every address and network. */
 const forms = { address: 0, prefix: 1, mask: 2 } as const;
+const nameRank = [3, 0] as const;
 
-/** Whether an account with this host part is for clients with this address. */
+/**
+ * Whether an account with this host part is for clients with this address. `0.0.0.0/0` is for all
+ * in MySQL 8.4, and for nobody in 9.7, so it matches, and the server decides.
+ */
 export function matchesHost(host: string, address: string): boolean {
   const pattern = patternOf(host);
   if (pattern.kind === 'text') {
@@ -72,24 +76,34 @@ function asLike(host: string): string {
  * Returns the account that MySQL chooses for a user at this address: the match with the most
  * specific host. Returns several if the choice is unspecified (MySQL manual, "Access Control, Stage
  * 1: Connection Verification"). The server resolves no names. With `isLocalhost`, the address also
- * has the name `localhost`.
+ * has the name `localhost`. `isMysql8` adds the choice of MySQL 8.4, which, against its manual,
+ * prefers `/8` to `/24`, and `0.0.0.0/0` to `%`.
  */
 export function accountsFor<Row extends Name>(
   accounts: readonly Row[],
   client: { readonly user: string; readonly address: string; readonly isLocalhost?: boolean },
+  isMysql8 = false,
 ): readonly Row[] {
   const { address, isLocalhost = false } = client;
   const matching = accounts
     .filter(({ user }) => user === client.user || user === '')
     .filter(({ host }) => matchesHost(host, address) || (isLocalhost && host === localhost));
-  const [best] = matching.toSorted(compareAccounts);
-  return best === undefined ? [] : matching.filter((each) => compareAccounts(each, best) === 0);
+  const chosen = bestOf(matching, rankOf);
+  return isMysql8 ? [...new Set([...chosen, ...bestOf(matching, rankInMysql8)])] : chosen;
 }
 
-function compareAccounts(left: Name, right: Name): number {
-  const difference = compareRanks(rankOf(left.host), rankOf(right.host));
-  if (difference !== 0) return difference;
-  return Number(left.user === '') - Number(right.user === '');
+function bestOf<Row extends Name>(accounts: readonly Row[], rank: typeof rankOf): readonly Row[] {
+  const compare = (left: Name, right: Name): number =>
+    compareRanks(rank(left.host), rank(right.host)) ||
+    Number(left.user === '') - Number(right.user === '');
+  const [best] = accounts.toSorted(compare);
+  return best === undefined ? [] : accounts.filter((each) => compare(each, best) === 0);
+}
+
+function rankInMysql8(host: string): readonly number[] {
+  const pattern = patternOf(host);
+  if (pattern.kind === 'text' || pattern.form !== 'prefix') return rankOf(host);
+  return pattern.network === 0 ? nameRank : [forms.prefix, pattern.mask];
 }
 
 function compareRanks(left: readonly number[], right: readonly number[]): number {
@@ -100,6 +114,7 @@ function compareRanks(left: readonly number[], right: readonly number[]): number
 /** Smaller is more specific. */
 function rankOf(host: string): readonly number[] {
   const pattern = patternOf(host);
+  if (pattern.kind === 'network' && pattern.mask === 0) return [5, 0];
   // MySQL ranks a network that begins at 0.0.0.0 like a name.
   if (pattern.kind === 'network' && pattern.network !== 0)
     return [forms[pattern.form], wholeMask - pattern.mask];
@@ -107,7 +122,7 @@ function rankOf(host: string): readonly number[] {
   const [, start = ''] = /^([\d.]+)[^\d./]/.exec(withPlainNumbers(host)) ?? [];
   if (ipv4Number(start)) return [forms.address, wholeMask];
   const wildcardAt = host.search(/(?<!\\)[%_]/);
-  if (wildcardAt === -1 && host !== '') return [3, 0];
+  if (wildcardAt === -1 && host !== '') return nameRank;
   // The earlier the first wildcard, the less specific. `%` and the empty host come last.
   return [4, host === '' ? 2 : host === '%' ? 1 : -wildcardAt];
 }
@@ -125,14 +140,13 @@ function patternOf(host: string): HostPattern {
   if (maskText === undefined) return { kind: 'network', network, mask: wholeMask, form: 'address' };
   const form = maskText.includes('.') ? 'mask' : 'prefix';
   const mask = form === 'mask' ? ipv4Number(maskText) : prefixMask(maskText);
-  return mask === null || mask === 0 || !isPrefix(mask)
-    ? text
-    : { kind: 'network', network, mask, form };
+  if (mask === null || !isPrefix(mask) || (mask === 0 && form === 'mask')) return text;
+  return { kind: 'network', network, mask, form };
 }
 
 function prefixMask(text: string): number | null {
-  const bits = /^\d{1,2}$/.test(text) ? Number(text) : 0;
-  return bits === 0 || bits > prefixBitsMax ? null : (wholeMask << (prefixBitsMax - bits)) >>> 0;
+  if (!/^\d{1,2}$/.test(text) || Number(text) > prefixBitsMax) return null;
+  return 2 ** prefixBitsMax - 2 ** (prefixBitsMax - Number(text));
 }
 
 /** A valid mask has ones followed only by zeros. */

@@ -34,7 +34,7 @@ export async function readAllowedSenders(
   query: (sql: string) => Promise<readonly SqlRow[]>,
   users: readonly string[],
 ): Promise<(sender: RequestSender) => boolean> {
-  const [server] = await query('SELECT @@GLOBAL.mandatory_roles AS roles');
+  const [server] = await query('SELECT @@GLOBAL.mandatory_roles AS roles, @@version AS version');
   const rolesOfAll = String(server?.['roles'])
     .split(',')
     .map((role) => role.trim().replaceAll(/[`'"]/g, ''))
@@ -49,9 +49,11 @@ export async function readAllowedSenders(
   const allowed = accounts.filter(({ isAllowed }) => isAllowed);
   if (allowed.some(({ user, host }) => rolesOfAll.includes(`${user}@${host}`))) return () => true;
   const names = new Set(allowed.map(({ user }) => user));
+  const isMysql8 = String(server?.['version']).startsWith('8.');
   return (sender) => {
     if (!users.includes(sender.user)) return false;
-    const possible = names.has(sender.user) || names.has('') ? accountsFor(accounts, sender) : [];
+    const possible =
+      names.has(sender.user) || names.has('') ? accountsFor(accounts, sender, isMysql8) : [];
     return possible.length > 0 && possible.every(({ isAllowed }) => isAllowed);
   };
 }

@@ -27,7 +27,9 @@ test.each([
   ['198.51.100.1/24', '198.51.100.1', false],
   ['198.51.100.1/255.255.255.0', '198.51.100.1', false],
   ['198.51.0.0/255.0.255.0', '198.51.0.1', false],
-  ['0.0.0.0/0', '198.51.100.1', false],
+  // MySQL 8.4 admits this client.
+  ['0.0.0.0/0', '198.51.100.1', true],
+  ['198.51.100.1/0', '198.51.100.1', false],
   ['0.0.0.0/1', '10.0.0.1', true],
   ['0.0.0.0/128.0.0.0', '10.0.0.1', true],
   ['0.0.0.0/1', '198.51.100.1', false],
@@ -87,6 +89,17 @@ test('of several accounts the most specific host is taken, then the named user',
     left = left.filter((account) => account !== best);
   }
   expect(taken).toEqual(order.flatMap((host) => [`app@${host}`, `@${host}`]));
+});
+
+test.each([
+  ['10.1.2.0/24', '10.0.0.0/8'],
+  ['%', '0.0.0.0/0'],
+])('%s comes before %s, which MySQL 8 may choose all the same', (...hosts) => {
+  const accounts = hosts.map((host) => ({ user: 'app', host }));
+  const client = { user: 'app', address: '10.1.2.3' };
+
+  expect(accountsFor(accounts, client)).toEqual(accounts.slice(0, 1));
+  expect(accountsFor(accounts, client, true)).toEqual(accounts);
 });
 
 test("another user's account is never taken", () => {
