@@ -15,8 +15,8 @@ const pauseMsMax = 5000;
 const askedPauseMsMax = 30_000;
 /** GCS and R2 accept one write a second for each object. */
 export const rewriteMs = 1000;
-/** A command that was told to stop still gets over a single failure. */
-const retriesWhenStopped = 2;
+/** `StoreWait` ends a request sooner after a stop, but cannot reach one for credentials. */
+const stoppedMsMax = 5000;
 const reasonLengthMax = 300;
 
 /** Failures that pass, and that the SDK does not know as such. */
@@ -37,7 +37,8 @@ type Failure = Parameters<Strategy['refreshRetryTokenForRetry']>[1];
 
 /** The history of one request. */
 interface Attempts {
-  readonly firstFailureMs?: number;
+  /** When the request is given up. */
+  readonly endMs?: number;
   /** The last failure made the SDK correct its clock, or fetch new credentials. */
   readonly wasCorrected?: boolean;
   getRetryCount(): number;
@@ -66,18 +67,18 @@ export function patientRetries(wait: StoreWait, { clock, signal }: StoreShell): 
     recordSuccess: () => undefined,
     async refreshRetryTokenForRetry(before: Attempts, failure: Failure): Promise<Attempts> {
       const nowMs = clock.monotonicMs();
-      const { firstFailureMs = nowMs } = before;
+      const leftMsMax = signal?.aborted ? stoppedMsMax : absenceMsMax;
+      const endMs = Math.min(before.endMs ?? Number.POSITIVE_INFINITY, nowMs + leftMsMax);
       const count = before.getRetryCount();
       const { $metadata }: RequestError = failure.error ?? {};
       const wasCorrected = Boolean(
         $metadata?.clockSkewCorrected || $metadata?.credentialsInvalidated,
       );
-      const isOver =
-        nowMs - firstFailureMs >= absenceMsMax || (signal?.aborted && count >= retriesWhenStopped);
-      if (isOver || !canPass(failure) || (wasCorrected && before.wasCorrected)) throw failure.error;
+      if (nowMs >= endMs || !canPass(failure) || (wasCorrected && before.wasCorrected))
+        throw failure.error;
       wait.failed(reasonOf(failure.error));
       await clock.delay(pauseMsAfter(count, failure, clock.wallMs()));
-      return { ...attempts(count + 1), firstFailureMs, wasCorrected };
+      return { ...attempts(count + 1), endMs, wasCorrected };
     },
   };
 }
