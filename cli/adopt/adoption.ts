@@ -36,6 +36,7 @@ import { rebuildFulltext } from './fulltext-indexes.ts';
 import type { PrivateServerOptions } from './private-server.ts';
 import { removeServerState } from './server-state.ts';
 import type { AdoptingHost, CopyOrigin, PhysicalSource } from './source.ts';
+import { storeSettings } from './taken-settings.ts';
 
 export interface AdoptionParts {
   readonly config: NodeConfig;
@@ -50,6 +51,12 @@ export interface AdoptionParts {
 }
 
 export type AdoptionResult = Extract<AdoptionStep, { step: 'found' }>;
+
+const unknownZone: FailedStep = {
+  what: 'setting time_zone',
+  why: "the cluster has no name for the source's zone; load the time zones, and name it",
+  statements: ["SET GLOBAL time_zone = 'NAME'"],
+};
 
 /** Takes the steps from a checked source to the first node. Each step can be repeated. */
 export class Adoption {
@@ -147,7 +154,13 @@ export class Adoption {
     await this.#record({ step: 'convert', origin, plan });
     terminal.line('… converting accounts and stored programs');
     await removeServerState((sql) => server.query(sql));
-    const failed = await convertAccounts(server, plan, { own, clock: host.clock }, findings);
+    const failed = [
+      ...(await convertAccounts(server, plan, { own, clock: host.clock }, findings)),
+      ...(plan.usualZone === null ? [unknownZone] : []),
+    ];
+    const { time_zone: _, ...settings } = this.#state.survey.taken?.settings ?? {};
+    const zone = plan.usualZone && { time_zone: plan.usualZone };
+    await storeSettings((sql) => server.query(sql), { ...settings, ...zone });
     await moveSystemEvents((sql) => server.query(sql), plan.zone ?? null);
     if (failed.length > 0)
       await replaceFile(dataPath(config.dataDirectory, 'notAdopted'), scriptOf(failed));

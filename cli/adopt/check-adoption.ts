@@ -18,6 +18,7 @@ import { checkDataOptions, withoutDefaults } from './data-options.ts';
 import { adoptRefused } from './errors.ts';
 import type { SourceSurvey } from './source.ts';
 import { inOneDirectory } from './source-layout.ts';
+import { takenSettings } from './taken-settings.ts';
 
 type Parts = Pick<AdoptionParts, 'source' | 'host' | 'report'>;
 
@@ -44,14 +45,15 @@ export async function checkAdoption(parts: Parts, destination: Destination): Pro
       findings.refuse('node.yaml', messageOf(thrown)),
     );
   const survey = await source.check(findings).catch(refuse);
+  let taken: SourceSurvey['taken'] | null = null;
   if (survey !== null) {
     await checkCopy(survey, parts, destination, findings);
-    await checkOptions(survey, parts, destination, findings).catch(refuse);
+    taken = await checkOptions(survey, parts, destination, findings).catch(refuse);
     // Otherwise a trial of CLONE could write the files of tables outside its directory.
     if (findings.missingCount === 0) await source.rehearse(survey).catch(refuse);
   }
   report.findings(findings.all, 'Cannot be adopted');
-  if (survey !== null && findings.missingCount === 0) return survey;
+  if (survey !== null && findings.missingCount === 0) return { ...survey, ...(taken && { taken }) };
   const rest = survey === null ? ', could not check the rest' : '';
   throw adoptRefused(
     `found ${counted(findings.missingCount, 'problem')}${rest}, and changed nothing. Fix what is listed, or use binraft import`,
@@ -85,7 +87,7 @@ async function checkOptions(
   { source, host, report }: Parts,
   { config }: Destination,
   findings: FindingList,
-): Promise<void> {
+): Promise<SourceSurvey['taken'] | null> {
   const needed = neededOptions(host.given, survey);
   const configured = config === null ? {} : extraOptions(config);
   const before = findings.missingCount;
@@ -93,14 +95,22 @@ async function checkOptions(
     checkDataOptions(needed, chosen, findings);
   const added = withoutDefaults(needed);
   report.field('Options', ...Object.entries(added).map((pair) => pair.join('=')));
-  if (findings.missingCount > before) return;
+  if (findings.missingCount > before) return null;
   const options = { ...configured, ...optionsNotIn(configured, added) };
   const cluster = await clusterSettings(options, { ...host, config }, findings);
-  if (cluster === null) return;
-  const differences = settingDifferences({ ...(await source.settings()), cluster });
-  const lines = differenceLines(differences, {
-    options: ['To make them equal, add this to each node.yaml before you start the nodes:'],
-    zone: "When the cluster runs, give it the source's time zone with SET GLOBAL time_zone",
-  });
+  if (cluster === null) return null;
+  const theirs = await source.settings();
+  const differences = settingDifferences({ ...theirs, cluster });
+  const taken = takenSettings({ ...theirs, differences, zone: survey.zone }, host, findings);
+  const values = new Map(Object.entries({ ...taken.options, ...taken.settings }));
+  report.field('Takes', ...values.entries().map((pair) => pair.join('=')));
+  const lines = differenceLines(
+    differences.filter(({ name }) => !values.has(name)),
+    {
+      options: ['To make them equal, add this to each node.yaml before you start the nodes:'],
+      zone: "When the cluster runs, give it the source's time zone with SET GLOBAL time_zone",
+    },
+  );
   report.field('Settings', ...lines);
+  return taken;
 }

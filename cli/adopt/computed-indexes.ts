@@ -37,7 +37,9 @@ export async function checkComputedIndexes(
         findings.refuse(`${label} of ${owner}.${name}`, objectionTo(setting));
     for (const column of columns.filter(({ expression, isVirtual }) => expression && !isVirtual)) {
       const differing = differingSettings(computationOf(column, columns), settings);
-      for (const { option } of differing.filter(({ source }) => source !== undefined))
+      // The cluster takes the source's value, unless it was given another.
+      const given = differing.filter(({ option }) => settings.cluster.has(option));
+      for (const { option } of given.filter(({ source }) => source !== undefined))
         findings.note(
           `column ${owner}.${name}.${column.name}`,
           `keeps the values that the source has computed with its ${option}; an UPDATE computes them with the cluster's`,

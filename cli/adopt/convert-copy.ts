@@ -12,11 +12,12 @@ import { absentFrom } from '../../mysql-bridge/server/disk/missing-tablespaces.t
 import { versionNumber } from '../../mysql-bridge/server/mysql-version.ts';
 import { loadTimeZones } from '../../node/time-zones.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
-import { importedAccounts } from '../import/core/accounts.ts';
+import { importedAccounts, serverDefiners } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import type { SourcePosition } from '../import/core/source-position.ts';
 import { type AdoptedCopy, ImportRecord } from '../import/import-record.ts';
-import { accountDigests, unlockedAccounts } from '../import/move/move-accounts.ts';
+import { digestsOf } from '../import/move/account-updates.ts';
+import { unlockedAccounts } from '../import/move/move-accounts.ts';
 import { executedGtids, type RunSql } from '../import/move/sql.ts';
 import type { OldServer } from '../import/old-server.ts';
 import { listObjects } from '../import/stored-objects.ts';
@@ -33,6 +34,7 @@ import { emptyServerTables } from './server-state.ts';
 import type { AdoptingHost, CopyOrigin, PhysicalSource, SourceSurvey } from './source.ts';
 import { recoveryFlags } from './source-binlog.ts';
 import { isStrayProgram, planPrograms } from './stored-programs.ts';
+import { knowsZone } from './taken-settings.ts';
 
 // Turns the copy of a plain server into the data of a node.
 
@@ -43,6 +45,8 @@ export interface ConversionPlan extends AccountConversion {
   /** The zone of the source's host, if events need it. Version 0.5.0 stored no optional field. */
   readonly zone?: string | null;
   readonly fulltext?: readonly FulltextRebuild[];
+  /** The name of the zone that the cluster takes over. Null if it has none for it. */
+  readonly usualZone?: string | null | undefined;
 }
 
 interface KnownFacts {
@@ -101,8 +105,7 @@ export async function planConversion(
   const { host, survey, origin } = known;
   const run: RunSql = (sql) => copy.query(sql);
   const [schemas, accounts] = [await copy.schemas(), await copy.accounts()];
-  const kept = importedAccounts(accounts, host.ownAccounts).map(({ name }) => name);
-  const definers = new Set([...host.ownAccounts, ...kept]);
+  const definers = serverDefiners(host.ownAccounts, host.ownAccounts);
   const [cloned] = await run(
     "SELECT binlog_file AS file, binlog_position AS position FROM performance_schema.clone_status WHERE binlog_file <> ''",
   );
@@ -116,6 +119,7 @@ export async function planConversion(
     fulltext: await Array.fromAsync(survey.rebuilt ?? [], (one) => planFulltextRebuild(run, one)),
     programs: await planPrograms(copy, definers),
     zone: await zoneOfEvents(copy, known, findings),
+    usualZone: await usualZone(copy, known),
     objects: objects.map(({ label }) => label.toLowerCase()),
     patternSchemas: survey.hasLiteralGrants ? undefined : schemas,
     position: copyPosition(origin, { lastCommit, executed: await executedGtids(run) }),
@@ -141,6 +145,18 @@ async function zoneOfEvents(
       "its time zone SYSTEM is UTC in a cluster; a move gives it the zone of the source's host, and without one, create the event again in that zone",
     );
   return zone;
+}
+
+async function usualZone(
+  copy: OldServer,
+  { source, host, survey, loadsZones }: KnownFacts,
+): Promise<string | null | undefined> {
+  const zone = survey.taken?.settings['time_zone'];
+  if (zone === undefined || /^[+-]/.test(zone)) return zone;
+  const run: RunSql = (sql) => copy.query(sql);
+  if (loadsZones) await loadZones(copy, host).catch(() => undefined);
+  if (zone === 'SYSTEM') return await source.systemZone(run);
+  return (await knowsZone(run, zone)) ? zone : null;
 }
 
 async function loadZones(
@@ -174,7 +190,7 @@ export async function recordAdoption(
       upstream: known.upstream,
       accounts: kept.map(({ name }) => name),
       unlockedAccounts: unlockedAccounts(kept),
-      accountDigests: accountDigests(accounts),
+      ...digestsOf(accounts),
       clusterGtids: known.gtids.toString(),
     });
   await run(`RESET ${versionNumber(copy.version) < 80_200 ? 'MASTER' : 'BINARY LOGS AND GTIDS'}`);

@@ -96,7 +96,7 @@ async function checkLiveSource(
     findings.note('writes after the copy will not reach the cluster', messageOf(thrown));
   }
   const description = [`${server.name}, version ${server.version}`, await server.protection()];
-  return { ...survey, description, bytes, fingerprint: null };
+  return { ...survey, zone, description, bytes, fingerprint: null };
 }
 
 function checkCloneable(

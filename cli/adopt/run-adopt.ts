@@ -25,7 +25,8 @@ import { AdoptError, adoptRefused } from './errors.ts';
 import { liveSource } from './live-source.ts';
 import type { AdoptingHost } from './source.ts';
 
-export interface AdoptRequest extends Pick<AdoptingHost, 'given' | 'mebibytesPerSecond'> {
+export interface AdoptRequest
+  extends Pick<AdoptingHost, 'given' | 'ignoredSettings' | 'mebibytesPerSecond'> {
   readonly from: OldServerAddress | AdoptedDirectory;
   /** The directory with the first node's `node.yaml`, or a new one for `binraft up`. */
   readonly into: string;
@@ -113,7 +114,8 @@ async function adopt(
   const own = readOwnAccounts(founder.config);
   makeDirectory(dataDirectory);
   if (!keepsFiles) await rm(dataPath(dataDirectory, 'restoring'), { recursive: true, force: true });
-  const options = withoutDefaults(neededOptions(given, state.survey));
+  const { survey } = state;
+  const options = withoutDefaults({ ...survey.taken?.options, ...neededOptions(given, survey) });
   const configure = (): void => {
     for (const file of founder.configFiles) addOptionsTo(file, options);
   };

@@ -81,7 +81,10 @@ export async function noteServerState(run: RunSql, findings: FindingList): Promi
 
 export function notePersisted(names: readonly string[], findings: FindingList): void {
   for (const name of names)
-    findings.note(`persisted setting ${name}`, 'left out; use mysql.options in node.yaml');
+    findings.note(
+      `persisted setting ${name}`,
+      'left out, unless Takes names it; use mysql.options in node.yaml',
+    );
 }
 
 /** This takes effect at the next start. */

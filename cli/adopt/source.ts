@@ -12,6 +12,8 @@ export interface AdoptingHost {
   readonly installation: MySqlInstallation;
   /** The values of `--mysql-option`. */
   readonly given: MySqlOptions;
+  /** The values of `--ignore-settings`. */
+  readonly ignoredSettings?: readonly string[];
   /** The options of `node.yaml` and `given`, by their plain names. */
   readonly clusterOptions: ReadonlyMap<string, string>;
   /** The accounts that `node.yaml` names, as `user@host`. */
@@ -40,6 +42,10 @@ export interface SourceSurvey {
   readonly strays?: readonly string[];
   /** The tables whose full-text indexes are built again. */
   readonly rebuilt?: readonly TableName[];
+  /** The default time zone: an offset, a name, or SYSTEM. Absent if it is unknown. */
+  readonly zone?: string | undefined;
+  /** The source's settings that change results, as options and as settings of the cluster. */
+  readonly taken?: { readonly options: MySqlOptions; readonly settings: MySqlOptions };
   /** See `AdoptedCopy`. */
   readonly upstream?: readonly string[];
 }

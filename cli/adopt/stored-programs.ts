@@ -1,5 +1,6 @@
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { wireText } from '../import/cluster-connection.ts';
+import type { Definers } from '../import/core/accounts.ts';
 import { adaptDefinition } from '../import/core/adapt-definition.ts';
 import { creationScript } from '../import/core/creation-script.ts';
 import { missingFunctionsIn } from '../import/core/other-dialects.ts';
@@ -35,7 +36,7 @@ export function isStrayProgram({ kind, schema, definer }: StoredObject): boolean
 
 export async function planPrograms(
   copy: OldServer,
-  definers: ReadonlySet<string>,
+  definers: Definers,
 ): Promise<readonly ProgramChange[]> {
   const run: RunSql = (sql) => copy.query(sql);
   using session = await SnapshotSession.atSource(copy);
@@ -67,7 +68,7 @@ function groupOf({ kind, schema, name, properties }: StoredDefinition): string {
   return JSON.stringify([kind, schema, properties['table'] ?? name]);
 }
 
-function adapted(definition: StoredDefinition, definers: ReadonlySet<string>): DetailedDefinition {
+function adapted(definition: StoredDefinition, definers: Definers): DetailedDefinition {
   const sql = parseDefinition(definition, definition.sql);
   const target = targetOf(sql);
   // The source is MySQL, so a function that only MariaDB has built in is a stored one.

@@ -85,6 +85,7 @@ export async function surveyDirectory(
   const upstream = await server.query('SELECT Uuid AS uuid FROM mysql.slave_master_info');
   return {
     ...survey,
+    zone: zone === 'SYSTEM' ? undefined : zone,
     description: [`${found.root}, ${kind}, version ${version}`],
     bytes: bytesOf(files),
     movedBytes: bytesOf(moved),

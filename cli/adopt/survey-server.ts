@@ -1,6 +1,11 @@
 import { administratorPrivileges } from '../../mysql-bridge/server/accounts/app-account.ts';
 import type { Tablespace } from '../../mysql-bridge/server/disk/missing-tablespaces.ts';
-import { importedAccounts, planAccounts } from '../import/core/accounts.ts';
+import {
+  type Definers,
+  importedAccounts,
+  planAccounts,
+  serverDefiners,
+} from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema } from '../import/core/statement-target.ts';
 import type { RunSql } from '../import/move/sql.ts';
@@ -48,7 +53,7 @@ export async function surveyServer(
   });
   for (const finding of planned.findings) findings.add(finding);
   const kept = importedAccounts(accounts, existing);
-  await notePrograms(run, new Set([...existing, ...kept.map(({ name }) => name)]), findings);
+  await notePrograms(run, serverDefiners(existing, existing), findings);
   // Without this option, the accounts would lose their passwords.
   const needsNative =
     server.version.startsWith('8.4.') &&
@@ -62,11 +67,7 @@ export async function surveyServer(
   };
 }
 
-async function notePrograms(
-  run: RunSql,
-  definers: ReadonlySet<string>,
-  findings: FindingList,
-): Promise<void> {
+async function notePrograms(run: RunSql, definers: Definers, findings: FindingList): Promise<void> {
   for (const object of await listObjects(run)) {
     const { schema, label, definer } = object;
     if (isStrayProgram(object)) findings.note(label, 'left out, because it is in a system schema');

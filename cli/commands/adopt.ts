@@ -7,6 +7,7 @@ import { locateMySql, terminalLogger } from '../find-mysql/locate-mysql.ts';
 import { parseSource } from '../import/old-server.ts';
 import type { CommandShell } from '../shell/command-shell.ts';
 import { type MySqlOptionArguments, withMySqlOptions } from './options/backup-arguments.ts';
+import { ignoredSettingsOption } from './options/ignored-settings.ts';
 import { withPassword } from './options/import-logins.ts';
 import { wholeNumber } from './options/numbers.ts';
 import { askedSsl, type SslArguments, withSslOptions } from './options/ssl-options.ts';
@@ -16,6 +17,7 @@ interface AdoptArguments extends SslArguments, MySqlOptionArguments {
   readonly check: boolean;
   readonly takeOver: boolean;
   readonly maxRate?: number;
+  readonly ignoreSettings?: readonly string[];
   readonly fromPasswordFile?: string;
   readonly mysqld?: string;
 }
@@ -30,6 +32,7 @@ export function addAdopt(program: Command, { terminal, clock }: CommandShell): v
     .option('--check', 'check the source; nothing is changed', false)
     .option('--take-over', 'move the files out of the directory instead of copying them', false)
     .option('--max-rate <mib>', 'copy at most this many MiB per second', rate)
+    .addOption(ignoredSettingsOption())
     .option('--from-password-file <file>', 'read the password of the source from this file')
     .option('--mysqld <path>', "MySQL server of the source's series (default: mysql.mysqld)");
   withSslOptions(withMySqlOptions(command, 'source')).action(
@@ -52,6 +55,7 @@ export function addAdopt(program: Command, { terminal, clock }: CommandShell): v
           into: resolve(options.into),
           isCheck: options.check,
           given: options.mysqlOption ?? {},
+          ignoredSettings: options.ignoreSettings ?? [],
           mebibytesPerSecond: options.maxRate ?? null,
         },
         {

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { runCutover } from '../cutover/run-cutover.ts';
 import type { CommandShell } from '../shell/command-shell.ts';
 import { type AskingArguments, withAdminOptions } from './options/admin-options.ts';
+import { ignoredSettingsOption } from './options/ignored-settings.ts';
 import { askedTarget, withPassword } from './options/import-logins.ts';
 import { wholeNumber } from './options/numbers.ts';
 import {
@@ -20,6 +21,7 @@ interface CutoverArguments extends AskingArguments, SslArguments, WayBackSslArgu
   readonly wayBack: boolean;
   readonly reuseComparison?: true;
   readonly ignoreAccounts?: true | readonly string[];
+  readonly ignoreSettings?: readonly string[];
   readonly back?: true;
   readonly finish?: true;
   readonly force?: true;
@@ -32,6 +34,7 @@ const forwardOnly = [
   'wayBack',
   'reuseComparison',
   'ignoreAccounts',
+  'ignoreSettings',
   'wayBackSslMode',
   'wayBackSslCa',
 ];
@@ -56,6 +59,7 @@ export function addCutover(program: Command, { terminal, clock }: CommandShell):
       '--ignore-accounts [names...]',
       'cut over although these users of the source, or any, could not log in',
     )
+    .addOption(ignoredSettingsOption())
     .addOption(new Option('--back', 'return the writes to the source').conflicts(forwardOnly))
     .addOption(
       new Option('--finish', 'end the move, and with it the way back').conflicts([
@@ -82,6 +86,7 @@ export function addCutover(program: Command, { terminal, clock }: CommandShell):
           typeof options.ignoreAccounts === 'object'
             ? options.ignoreAccounts.flatMap((names) => names.split(','))
             : [],
+        ignoredSettings: options.ignoreSettings ?? [],
         wantsWayBack: options.wayBack,
         wayBackSsl: askedWayBackSsl(options, command),
         timeoutSeconds: options.timeout,

@@ -18,6 +18,7 @@ interface ImportArguments extends SslArguments {
   readonly check: boolean;
   readonly force: boolean;
   readonly follow: boolean;
+  readonly acceptQuestionMarks?: true;
 }
 
 export function addImport(program: Command, { terminal, clock }: CommandShell): void {
@@ -38,6 +39,7 @@ export function addImport(program: Command, { terminal, clock }: CommandShell): 
     )
     .option('--check', 'check the source and the cluster; nothing is changed', false)
     .option('--force', 'import the rest when something cannot be imported', false)
+    .option('--accept-question-marks', 'import a dump that may have ? in place of emoji')
     .option('--follow', 'apply later changes too, until the cutover', false)
     .addOption(
       new Option('--until-cutover', 'the same as --follow').implies({
@@ -80,6 +82,7 @@ async function importCommand(
       isCheck: options.check,
       isForced: options.force,
       isFollowing: options.follow,
+      acceptsQuestionMarks: options.acceptQuestionMarks === true,
       characterSet,
     },
     {

@@ -26,10 +26,12 @@ import {
   waitForGtids,
 } from '../import/move/way-back-channel.ts';
 import { OldServer, type OldServerAddress } from '../import/old-server.ts';
+import { accountsFingerprint } from '../import/read-accounts.ts';
 import { ImportReport } from '../import/report.ts';
 import { openClusterSnapshotAtGtids, openPlainSnapshot } from '../import/snapshot/open-snapshot.ts';
 import { orphanedObjects } from '../import/stored-objects.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { readWithdrawals, withdrawAccess } from './withdraw-access.ts';
 
 export interface ReturnOptions {
   readonly address: OldServerAddress;
@@ -49,21 +51,34 @@ export interface ReturnOptions {
 export async function returnToSource(options: ReturnOptions): Promise<void> {
   const { address, schemas, details, terminal, timeoutSeconds } = options;
   using server = await OldServer.open(address);
-  await checkWayBack(server, options).catch((thrown) => {
+  const refuse = (thrown: unknown): never => {
     endOnAssertion(thrown);
     throw cutoverRefused(`${messageOf(thrown)}. The cluster still takes the writes`);
-  });
+  };
+  const report = new ImportReport(terminal);
+  await checkWayBack(server, options, report).catch(refuse);
   if (options.isDryRun) {
+    const due = await readWithdrawals(server, options);
+    report.field('Accounts', ...due.map(({ shown }) => `the source will get: ${shown}`));
     terminal.line('The way back works. This was a dry run, so the cluster still takes the writes.');
     return;
   }
   const clusterFence = await planClusterFence(options.cluster, schemas, details.imported.accounts);
+  const fingerprint = await accountsFingerprint(options.cluster, clusterFence.accounts);
+  const withdrawn = await withdrawAccess(server, options).catch(refuse);
+  report.field('Accounts', ...withdrawn.map((shown) => `the source has got: ${shown}`));
   const actions: MoveActions = {
     'fence-cluster': ({ cluster }) => fenceCluster(cluster, clusterFence),
     'drain-way-back': async (sides) => {
       await drainWayBack(sides);
       const [open] = await writableSchemas(sides.cluster, schemas);
       if (open !== undefined) throw new Error(`the schema ${open} has just been created or opened`);
+      const hasAccounts = details.imported.accounts.length > 0;
+      if (
+        hasAccounts &&
+        fingerprint !== (await accountsFingerprint(sides.cluster, clusterFence.accounts))
+      )
+        throw new Error('an account has just been changed in the cluster; try again');
     },
   };
   const { phase, failure, pausedMs } = await runSteps(goBack(), {
@@ -83,8 +98,11 @@ export async function returnToSource(options: ReturnOptions): Promise<void> {
   terminal.line('To end the move, run binraft cutover --finish.');
 }
 
-async function checkWayBack(server: OldServer, options: ReturnOptions): Promise<void> {
-  const report = new ImportReport(options.terminal);
+async function checkWayBack(
+  server: OldServer,
+  options: ReturnOptions,
+  report: ImportReport,
+): Promise<void> {
   report.field('Source', `${server.name}, version ${server.version}`);
   // The source may have restarted without replication, or a comparison may have been interrupted.
   await server.query(`START REPLICA ${forChannel}`);
@@ -92,11 +110,10 @@ async function checkWayBack(server: OldServer, options: ReturnOptions): Promise<
     inTime(server, options, (source) => drainWayBack({ source, cluster: options.cluster }));
   await catchUp();
   if (!options.isForced) await compare(server, options, report);
-  report.field(
-    'Accounts',
-    'changes of accounts in the cluster do not go back',
-    ...(await missingDefiners(server, options.schemas)),
-  );
+  const definers = await missingDefiners(server, options);
+  report.field('Accounts', 'new accounts and new privileges do not go back', ...definers);
+  if (definers.length > 0 && !options.isForced)
+    throw new Error('views or programs would fail at the source. To go back anyway, add --force');
   await catchUp();
 }
 
@@ -156,13 +173,11 @@ async function inTime(
  */
 async function missingDefiners(
   server: OldServer,
-  schemas: MovedSchemas,
+  { schemas, cluster }: ReturnOptions,
 ): Promise<readonly string[]> {
+  const broken = new Set((await orphanedObjects(cluster)).map(({ label }) => label));
   const lines = (await orphanedObjects((sql) => server.query(sql)))
-    .filter(({ schema }) => isMoved(schema, schemas))
-    .map(
-      ({ schema, definer }) =>
-        `create ${definer} at the source afterwards: it is a definer in ${schema}`,
-    );
+    .filter(({ schema, label }) => isMoved(schema, schemas) && !broken.has(label))
+    .map(({ schema, definer }) => `create ${definer} at the source: it is a definer in ${schema}`);
   return [...new Set(lines)];
 }

@@ -22,7 +22,7 @@ interface TargetCheck {
 
 /**
  * Compares what the input needs with what the cluster has. An import writes only to schemas without
- * rows, and replaces no table. That protects existing data, and makes a failed import removable.
+ * rows, and replaces no object. That protects existing data, and makes a failed import removable.
  */
 export async function checkTarget(check: TargetCheck): Promise<readonly TargetSchema[]> {
   const targets: TargetSchema[] = [];
@@ -37,7 +37,7 @@ export async function checkTarget(check: TargetCheck): Promise<readonly TargetSc
     targets.push(target);
   }
   if (taken.length === 0) return targets;
-  const message = `the cluster has tables in ${taken.join(', ')}, and an import neither replaces a table nor writes to a schema that has rows. Drop the schema, import another one, or give all files of a schema in one command`;
+  const message = `the cluster has tables or programs in ${taken.join(', ')}, and an import neither replaces them nor writes to a schema that has rows. Drop the schema, import another one, or give all files of a schema in one command`;
   throw new ImportError('IMPORT_TARGET_TAKEN', message);
 }
 
@@ -49,13 +49,18 @@ async function leftoverOf(
   const claimed = record.schemas.find(({ name }) => name === schema);
   if (claimed === undefined) return null;
   if (claimed.fingerprint === null) return claimed;
-  return claimed.fingerprint === (await cluster.fingerprint(schema)) ? claimed : null;
+  return claimed.fingerprint === (await cluster.fingerprint(schema, claimed.before))
+    ? claimed
+    : null;
 }
 
 async function isTaken(target: TargetSchema, use: SchemaUse, check: TargetCheck): Promise<boolean> {
   const tables = tablesOf(target.before);
   const defined = new Set([...use.defined].map((name) => folded(name, check)));
-  if (tables.some(({ name }) => use.isDropped || defined.has(folded(name, check)))) return true;
+  if (tables.some(({ name }) => defined.has(folded(name, check)))) return true;
+  const isDropped = ({ kind, name }: SchemaObject): boolean =>
+    use.isDropped || use.droppedPrograms.has(`${kind} ${name.toLowerCase()}`);
+  if (target.before?.some(isDropped)) return true;
   if (target.hasLeftovers) return false;
   for (const { kind, name } of tables)
     if (kind === 'table' && (await check.cluster.hasRows(target.name, name))) return true;

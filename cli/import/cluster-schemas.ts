@@ -1,10 +1,15 @@
 import { createHash } from 'node:crypto';
 import { quoteName } from '../../base/quote-name.ts';
+import { comparableText } from '../../mysql-bridge/consistency/compare/core/definition-text.ts';
 import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
-import { schemaObjectsSql } from '../../mysql-bridge/formats/sql/object-kinds.ts';
+import {
+  isSchemaObjectKind,
+  schemaObjectsSql,
+} from '../../mysql-bridge/formats/sql/object-kinds.ts';
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { objectLabel } from './core/statement-target.ts';
+import { ImportError } from './errors.ts';
 
 /** An object of one of the `schemaObjectKinds`. */
 export interface SchemaObject {
@@ -60,33 +65,61 @@ export class ClusterSchemas {
     return counts;
   }
 
-  /** A hash of the names of the schema's objects and of all its rows. */
-  async fingerprint(schema: string): Promise<string> {
+  /** A hash of all that `reset` would remove. */
+  async fingerprint(schema: string, before: readonly SchemaObject[] | null): Promise<string> {
     const hash = createHash('sha256');
-    for (const { kind, name } of (await this.objects(schema)) ?? []) {
-      const ask = (sql: string): ReturnType<ClusterSession['run']> => this.#session.run(sql);
-      // Version 0.3.0 has stored fingerprints in this format.
+    const ask = (sql: string): ReturnType<ClusterSession['run']> => this.#session.run(sql);
+    for (const object of (await this.objects(schema)) ?? []) {
+      const { kind, name } = object;
       const rows =
         kind === 'table' ? await checksumTable(ask, { schema, name }, { format: 1 }) : null;
-      hash.update(JSON.stringify([kind, name, rows?.text]));
+      const text = isAmong(object, before) ? '' : await this.#definition(schema, object);
+      hash.update(JSON.stringify([kind, name, rows?.text, text]));
     }
     return hash.digest('base64');
   }
 
-  /** Takes a schema back to these objects, whose tables were empty. Null drops the schema. */
-  async reset(schema: string, before: readonly SchemaObject[] | null): Promise<void> {
-    if (before === null) {
-      await this.#change(`DROP DATABASE IF EXISTS ${quoteName(schema)}`);
-      return;
-    }
-    for (const { kind, name } of (await this.objects(schema)) ?? []) {
-      const existed = before.some((old) => old.kind === kind && old.name === name);
-      if (!existed) await this.#change(`DROP ${kind} IF EXISTS ${tableSql({ schema, name })}`);
-      else if (kind === 'table') await this.#change(`TRUNCATE ${tableSql({ schema, name })}`);
-    }
+  /**
+   * Takes a schema back to these objects, whose tables were empty. Null drops the schema. `confirm`
+   * is awaited when all open writes to its tables have ended, and no new one can begin.
+   */
+  async reset(
+    schema: string,
+    before: readonly SchemaObject[] | null,
+    confirm: () => Promise<void>,
+  ): Promise<void> {
+    const objects = (await this.objects(schema)) ?? [];
+    const tables = objects.filter(({ kind }) => kind === 'table');
+    const sqlOf = ({ name }: SchemaObject): string => tableSql({ schema, name });
+    if (tables.length > 0)
+      await this.#session.run(`LOCK TABLES ${tables.map((one) => `${sqlOf(one)} WRITE`).join()}`);
+    await confirm();
+    for (const one of tables)
+      await this.#change(
+        `${isAmong(one, before) ? 'TRUNCATE' : 'DROP TABLE IF EXISTS'} ${sqlOf(one)}`,
+      );
+    await this.#session.run('UNLOCK TABLES');
+    if (before === null) return await this.#change(`DROP DATABASE IF EXISTS ${quoteName(schema)}`);
+    for (const one of objects.filter(({ kind }) => kind !== 'table'))
+      if (!isAmong(one, before)) await this.#change(`DROP ${one.kind} IF EXISTS ${sqlOf(one)}`);
+  }
+
+  /** A view whose table is gone may have no text. */
+  async #definition(schema: string, { kind, name }: SchemaObject): Promise<string> {
+    const show = `SHOW CREATE ${kind} ${tableSql({ schema, name })}`;
+    const [row = {}] = await this.#session.run(show).catch((thrown: unknown) => {
+      if (thrown instanceof ImportError) throw thrown;
+      return [];
+    });
+    const [, text = ''] = Object.entries(row).find(([key]) => /^(?:Create|SQL) /.test(key)) ?? [];
+    return isSchemaObjectKind(kind) ? comparableText(kind, String(text)) : '';
   }
 
   async #change(sql: string): Promise<void> {
     await this.#session.define({ sql: Buffer.from(sql), schema: '', settings: withoutForeignKeys });
   }
+}
+
+function isAmong({ kind, name }: SchemaObject, objects: readonly SchemaObject[] | null): boolean {
+  return objects?.some((one) => one.kind === kind && one.name === name) ?? false;
 }

@@ -110,10 +110,14 @@ export class ClusterSession implements Disposable {
     });
   }
 
-  /** `isRepeated` says that an interrupted import may have run the statement. */
-  async define(step: SessionStep, isRepeated = false): Promise<void> {
+  /**
+   * `isRepeated` says that an interrupted import may have run the statement. `note` runs before it
+   * on the same connection.
+   */
+  async define(step: SessionStep, isRepeated = false, note?: string): Promise<void> {
     let attempts = Number(isRepeated);
     await this.#retrying(async (connection) => {
+      if (note !== undefined) await connection.query(note);
       attempts += 1;
       await this.#enterState(connection, step);
       try {

@@ -12,6 +12,7 @@ import {
   importedAccounts,
   isProviderAccount,
   planAccounts,
+  serverDefiners,
 } from './core/accounts.ts';
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
@@ -31,6 +32,7 @@ import { checkPrivileges, checkRetention, copyBytesPerSecond } from './source-ch
 import { printSettingDifferences } from './source-settings.ts';
 import { readLoginRules } from './target.ts';
 import { upgradeLines, upgradeRisks } from './upgrade-risks.ts';
+import type { WriteWatch } from './watch/write-watch.ts';
 
 /** The flags of `binraft import`. */
 export interface ImportChoices {
@@ -42,6 +44,8 @@ export interface ImportChoices {
   readonly isForced: boolean;
   /** After the copy, apply the source's changes until the cutover. */
   readonly isFollowing: boolean;
+  /** See `PlannerOptions`. */
+  readonly acceptsQuestionMarks?: boolean;
   /** The character set of files that do not select one; null for UTF-8. */
   readonly characterSet: string | null;
 }
@@ -54,6 +58,7 @@ export interface ImportContext {
   /** The session that holds the import's lock. */
   readonly session: ClusterSession;
   readonly record: ImportRecord;
+  readonly watch: WriteWatch;
   readonly report: ImportReport;
   readonly terminal: Terminal;
   readonly clock: Clock;
@@ -68,6 +73,8 @@ export interface ImportPlan {
   readonly accounts: readonly string[];
   /** The statements that copy the accounts of a server. */
   readonly accountSteps: readonly AccountStep[];
+  /** The accounts that do not get their passwords. */
+  readonly lostAccounts: number;
   /** True for a dump, and false for a script. */
   readonly isParallel: boolean;
 }
@@ -84,9 +91,13 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   const version = (await readValue(run, 'SELECT VERSION()')) ?? '';
   const plannerOptions: PlannerOptions = {
     only: choices.schemas,
-    definers: new Set([...cluster.owners, ...copied]),
+    definers:
+      source.accounts.length > 0
+        ? serverDefiners(cluster.owners, cluster.existing)
+        : cluster.owners,
     isDump: source.tool !== null || source.live !== null,
     isFollowing: choices.isFollowing,
+    acceptsQuestionMarks: choices.acceptsQuestionMarks,
     sourceVersion: source.live?.server.version,
     risksOf: (sql, from) => upgradeRisks(sql, from, versionNumber(version)),
   };
@@ -135,7 +146,16 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
     throw new ImportError('IMPORT_INCOMPLETE', message);
   }
   const isParallel = survey.firstScriptStatement === null;
-  return { survey, plannerOptions, schemas, accounts, accountSteps: planned.steps, isParallel };
+  const lostAccounts = planned.findings.filter(({ isLoss }) => isLoss).length;
+  return {
+    survey,
+    plannerOptions,
+    schemas,
+    accounts,
+    accountSteps: planned.steps,
+    lostAccounts,
+    isParallel,
+  };
 }
 
 async function checkServer(

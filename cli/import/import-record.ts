@@ -3,6 +3,7 @@ import type { ClusterSession, RowsNote } from './cluster-session.ts';
 import type { ImportFinding } from './core/findings.ts';
 import type { CopyPiece, RecordedPiece } from './core/resumption.ts';
 import type { BinlogWriter, SourcePosition } from './core/source-position.ts';
+import type { AccountDigests } from './move/account-updates.ts';
 
 /** This schema is dropped when no import is unfinished. */
 export const recordSchema = 'binraft_import';
@@ -21,7 +22,7 @@ export interface FinishedCopy {
 }
 
 /** What `binraft adopt` has brought, as it was at the source at the time of the copy. */
-export interface AdoptedCopy {
+export interface AdoptedCopy extends AccountDigests {
   /** The `server_uuid` of the server that was copied; empty if it is unknown. */
   readonly uuid: string;
   /** The file is empty if only the GTIDs are known. */
@@ -33,7 +34,6 @@ export interface AdoptedCopy {
   readonly schemas: readonly string[];
   readonly accounts: readonly string[];
   readonly unlockedAccounts: readonly string[];
-  readonly accountDigests: Readonly<Record<string, string>>;
   /** The GTID set with which the cluster began. */
   readonly clusterGtids: string;
 }
@@ -147,6 +147,10 @@ export class ImportRecord {
     return stage.copy;
   }
 
+  async addAccounts(accounts: readonly string[]): Promise<void> {
+    await this.#write({ ...this.#stored, accounts: [...new Set([...this.accounts, ...accounts])] });
+  }
+
   async allowResuming(): Promise<void> {
     await this.#write({ ...this.#stored, stage: { kind: 'copying' } });
   }
@@ -155,9 +159,13 @@ export class ImportRecord {
     await this.#write({ ...this.#stored, stage: { kind: 'spoilt' } });
   }
 
-  /** Records a definition before it is sent. */
-  async noteDefinition(piece: CopyPiece): Promise<void> {
-    await this.#session.run(this.noteOfRows(piece).claim);
+  /**
+   * The statement that records a definition, in the session that then sends it. It always changes
+   * a row, by which the log shows that the session is the import's.
+   */
+  noteOfDefinition(piece: CopyPiece): string {
+    return `INSERT INTO ${recordSchema}.pieces VALUES (${piece.number}, ${blobOf(piece)}, 0)
+      ON DUPLICATE KEY UPDATE piece = CONCAT(piece, x'20')`;
   }
 
   noteOfRows(piece: CopyPiece): RowsNote {

@@ -19,6 +19,7 @@ import { ScriptRun } from './script-run.ts';
 import { dumpSnapshot } from './snapshot/dump-snapshot.ts';
 import { openPlainSnapshot, openSourceSnapshot } from './snapshot/open-snapshot.ts';
 import { compareWithDump, compareWithServer } from './verify.ts';
+import { checkLeftovers } from './watch/leftovers.ts';
 
 // The second pass over the source, which writes to the cluster.
 
@@ -43,19 +44,21 @@ const scriptAttemptsMax = 3;
 
 /** Runs a script. If its session is lost, its work is removed and it starts over. */
 export async function loadScript(plan: ImportPlan, context: ImportContext): Promise<ImportPlanner> {
-  const { source, target, choices, terminal } = context;
+  const { source, target, choices, terminal, record, watch } = context;
   for (let attempt = 1; attempt <= scriptAttemptsMax; attempt += 1) {
     if (attempt > 1) terminal.line('The connection was lost, so the script starts over');
     await startOver(plan, context, attempt > 1);
     const planner = new ImportPlanner(plan.plannerOptions);
-    const outcome = await new ScriptRun({
+    const script = new ScriptRun({
       batches: source.read(),
       planner,
       target,
       characterSet: choices.characterSet,
       isForced: choices.isForced,
+      note: record.noteOfDefinition({ number: 0, kind: 'definition', what: '', digest: '' }),
       onProgress: progressOf(context),
-    }).run();
+    });
+    const outcome = await watch.duringSession(() => script.run());
     if (outcome === 'finished') checkUnchanged(plan, planner);
     if (outcome !== 'disconnected') return planner;
   }
@@ -73,6 +76,8 @@ export async function loadDump(plan: ImportPlan, context: ImportContext): Promis
   if (mayResume && isAsRecorded(pieces, await new ClusterSchemas(session).countRows(names))) {
     const rows = pieces.reduce((sum, piece) => sum + piece.rows, 0);
     terminal.line(`Resuming an interrupted import, which has loaded ${counted(rows, 'row')}`);
+    await dropEarlierAccounts(plan, context);
+    await record.addAccounts(plan.accounts);
     await createAssumedSchemas(plan, session);
     const resumed = await loadAndVerify(plan, context, new Resumption(pieces));
     if (resumed !== null) return resumed;
@@ -90,21 +95,43 @@ export async function loadDump(plan: ImportPlan, context: ImportContext): Promis
  */
 async function startOver(
   plan: ImportPlan,
-  { record, session, terminal }: ImportContext,
+  context: ImportContext,
   hasWritten: boolean,
 ): Promise<void> {
+  const { record, session, terminal } = context;
   const used = plan.schemas.filter(({ hasLeftovers }) => hasLeftovers || hasWritten);
-  const isRepeat = used.length > 0 || plan.schemas.length === 0;
-  const accounts = plan.accounts.filter((name) => isRepeat && record.accounts.includes(name));
+  await checkLeftovers(used, context, 'remove');
+  const isRepeat =
+    plan.schemas.length === 0 ||
+    plan.schemas.some(({ name }) => record.schemas.some((one) => one.name === name));
+  if (isRepeat) await dropEarlierAccounts(plan, context);
   await record.begin(plan.schemas, plan.accounts);
   if (used.length > 0 && !hasWritten)
     terminal.line(
       `Removing what an unfinished import has left in ${counted(used.length, 'schema')}`,
     );
-  for (const { name, before } of used) await new ClusterSchemas(session).reset(name, before);
-  // An account that is kept would keep a password and privileges that the source has changed since.
-  for (const name of accounts) await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
+  for (const one of used)
+    await new ClusterSchemas(session).reset(one.name, one.before, () =>
+      checkLeftovers([one], context, 'remove'),
+    );
   await createAssumedSchemas(plan, session);
+}
+
+/**
+ * An account that is kept would keep a password and privileges that the source has changed since.
+ * One that a server no longer has is dropped too, unless it may be of another unfinished import.
+ */
+async function dropEarlierAccounts(
+  plan: ImportPlan,
+  { record, session, source }: ImportContext,
+): Promise<void> {
+  const isOnlyImport = record.schemas.every(
+    ({ name, fingerprint }) =>
+      fingerprint === null || plan.schemas.some((one) => one.name === name),
+  );
+  const dropsAll = isOnlyImport && source.accounts.length > 0;
+  for (const name of record.accounts.filter((one) => dropsAll || plan.accounts.includes(one)))
+    await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
 }
 
 async function createAssumedSchemas(plan: ImportPlan, session: ClusterSession): Promise<void> {

@@ -3,7 +3,6 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { SilentHosts } from '../../base/silent-hosts.ts';
-import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import {
   driverTlsOptions,
   isAtLeast,
@@ -13,11 +12,10 @@ import {
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { versionNumber } from '../../mysql-bridge/server/mysql-version.ts';
 import { socketOf } from '../client/driver-socket.ts';
-import { errorNumber } from '../scratch/sql-target.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
-import { readRetainedHashes } from './retained-passwords.ts';
+import { readAccounts } from './read-accounts.ts';
 
 /** The address of the source server, and the account that reads it. */
 export interface OldServerAddress extends SslServer {
@@ -166,29 +164,7 @@ export class OldServer implements Disposable {
 
   /** All accounts and roles, with passwords as the server keeps them. */
   async accounts(): Promise<readonly OldAccount[]> {
-    // A password hash is binary.
-    if (!this.isMariaDb) {
-      await this.#connection.query('SET print_identified_with_as_hex = ON').catch(() => undefined);
-    }
-    const rows = await this.query('SELECT User AS user, Host AS host FROM mysql.user');
-    const retained = await readRetainedHashes((sql) => this.query(sql));
-    const accounts: OldAccount[] = [];
-    for (const { user, host } of rows.map(accountOf)) {
-      const isRole = this.isMariaDb && host === '';
-      const quoted = isRole ? quote(user) : `${quote(user)}@${quote(host)}`;
-      const definition = isRole
-        ? []
-        : await this.query(`SHOW CREATE USER ${quoted}`).catch(unlessIgnored);
-      if (definition === null) continue;
-      const grants = await this.query(`SHOW GRANTS FOR ${quoted}`);
-      accounts.push({
-        name: `${user}@${host}`,
-        definition: valuesOf(definition)[0] ?? '',
-        grants: valuesOf(grants),
-        retainedHash: retained.get(`${user}@${host}`),
-      });
-    }
-    return accounts;
+    return await readAccounts((sql) => this.query(sql), { isMariaDb: this.isMariaDb });
   }
 
   [Symbol.dispose](): void {
@@ -230,18 +206,4 @@ async function connect(options: ConnectionOptions, server: SslServer): Promise<C
 
 export function nameOf({ user, host, port }: OldServerAddress): string {
   return `${user}@${host.startsWith('/') ? host : addressText(host, port)}`;
-}
-
-/** A server ignores a row of `mysql.user` that lacks a plugin or a valid hash. */
-function unlessIgnored(thrown: ImportError): null {
-  if (errorNumber(thrown.cause) !== ErrorNumber.accountOperationFailed) throw thrown;
-  return null;
-}
-
-function accountOf(row: Row): { readonly user: string; readonly host: string } {
-  return { user: String(row['user']), host: String(row['host']) };
-}
-
-function valuesOf(rows: readonly Row[]): readonly string[] {
-  return rows.flatMap((row) => Object.values(row).map(String).slice(0, 1));
 }

@@ -3,6 +3,7 @@ import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.t
 import { errorNumber } from '../scratch/sql-target.ts';
 import { serverError } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
+import { showsLoss } from './core/loss-warnings.ts';
 import type { ImportPlanner, ImportStep } from './core/planner.ts';
 import type { CopyPiece, PieceAction, Resumption } from './core/resumption.ts';
 import { ImportError } from './errors.ts';
@@ -14,20 +15,6 @@ import type { ProgressListener } from './progress.ts';
  * The size of one transaction. A larger one saves little; smaller ones wait for the quorum more.
  */
 const pieceBytesMax = 4 * 1024 * 1024;
-/**
- * A dump turns strict mode off, so the server only warns when it drops or changes a value: NULL in
- * a NOT NULL column, a duplicate key, a number out of range, text that is invalid or too long.
- */
-const lossWarnings: ReadonlySet<number> = new Set([
-  ErrorNumber.badNull,
-  ErrorNumber.dupEntry,
-  ErrorNumber.warnDataOutOfRange,
-  ErrorNumber.warnDataTruncated,
-  ErrorNumber.truncatedWrongValueForField,
-  ErrorNumber.dataTooLong,
-]);
-/** "Data truncated" is also the warning for the empty value that an ENUM can legally have. */
-const truncated = ErrorNumber.warnDataTruncated;
 /**
  * A view that uses a function or another view needs their definers, with their privileges. Unlike
  * `missingPrivilegeErrors`, this leaves out what only the importing account can lack.
@@ -120,8 +107,9 @@ export class ParallelLoad {
     const { piece, action } = this.#number(step, [step]);
     if (action !== 'send' && action !== 'repeat') return;
     const { record, sessions, createDefiners } = this.#options;
-    await record.noteDefinition(piece);
-    const define = (): Promise<void> | undefined => sessions[0]?.define(step, action === 'repeat');
+    const note = record.noteOfDefinition(piece);
+    const define = (): Promise<void> | undefined =>
+      sessions[0]?.define(step, action === 'repeat', note);
     try {
       await define()?.catch(async (thrown: unknown) => {
         if (!definerErrors.has(errorNumber(thrown))) throw thrown;
@@ -202,8 +190,8 @@ export class ParallelLoad {
     const key = `${code} ${what}`;
     if (isCompared || this.#warnings.has(key)) return;
     this.#warnings.add(key);
-    const isLoss = lossWarnings.has(code) && !(code === truncated && this.#enumTables.has(what));
-    if (!isLoss) planner.findings.note(what, `warning ${code}: ${message}`);
+    if (!showsLoss(code, this.#enumTables.has(what)))
+      planner.findings.note(what, `warning ${code}: ${message}`);
     else {
       planner.findings.refuse(what, `values differ from the dump (warning ${code}: ${message})`);
       await record.forbidResuming();

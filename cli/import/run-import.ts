@@ -22,9 +22,12 @@ import { printOutlook, readOutlook } from './move/cutover-outlook.ts';
 import { withUnlockedAccounts } from './move/move-accounts.ts';
 import { forgetMove, type MoveRecord } from './move/move-record.ts';
 import { isBeforeCutover, runMove, settleEarlierMove } from './move/run-move.ts';
+import type { RunSql } from './move/sql.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { ImportReport } from './report.ts';
 import { fileSource, type ImportSource, serverSource } from './source.ts';
+import { checkLeftovers, obstacleIn, startWatching } from './watch/leftovers.ts';
+import { WriteWatch } from './watch/write-watch.ts';
 
 export interface ImportOptions extends ImportChoices {
   readonly from: OldServerAddress | { readonly paths: readonly string[] };
@@ -34,7 +37,6 @@ export interface ImportShell {
   readonly terminal: Terminal;
   readonly clock: Clock;
   readonly target: ImportTarget;
-  /** Only an import that follows needs the binlog ports. */
   findPorts(): Promise<FoundPorts>;
 }
 
@@ -56,7 +58,19 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
   await session.open();
   const record = new ImportRecord(session);
   const report = new ImportReport(terminal);
-  const context = { choices: options, source, target, session, record, report, terminal, clock };
+  const run: RunSql = (sql) => session.run(sql);
+  const watch = resources.use(await WriteWatch.open(shell, run));
+  const context = {
+    choices: options,
+    source,
+    target,
+    session,
+    record,
+    watch,
+    report,
+    terminal,
+    clock,
+  };
   const move = await settleEarlierMove(context);
   if (options.isFollowing && move?.phase === 'switched') {
     terminal.line('The cutover is complete: the cluster takes the writes.');
@@ -73,8 +87,14 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
   if (live !== null)
     printOutlook(await readOutlook(live.server, live.ports, namesOf(plan)), report);
   const adopted = claimed && live && (await checkAdoptedCopy(claimed, context, live));
-  if (options.isCheck) terminal.line('The check is complete. Nothing was written.');
-  else if (live !== null) conclude(await runMove(plan, context, live, adopted), plan, context);
+  startWatching(plan, context, adopted !== null && !options.isForced);
+  const leftovers = plan.schemas.filter(({ hasLeftovers }) => hasLeftovers);
+  // An import that follows may resume after the operator's repairs, and checks before it copies.
+  if (live === null && !options.isCheck) checkNotAdopted(plan, context);
+  if (live === null) await checkLeftovers(leftovers, context, 'resume');
+  if (options.isCheck) return terminal.line('The check is complete. Nothing was written.');
+  await watch.keep(run);
+  if (live !== null) conclude(await runMove(plan, context, live, adopted), plan, context);
   else await importOnce(plan, context, move);
 }
 
@@ -84,7 +104,6 @@ async function importOnce(
   move: MoveRecord | null,
 ): Promise<void> {
   const { session, record } = context;
-  checkNotAdopted(plan, context);
   // This import replaces the record from which an interrupted move would resume.
   if (move !== null && isBeforeCutover(move)) await forgetMove((sql) => session.run(sql));
   const load = plan.isParallel ? importDump : importScript;
@@ -130,16 +149,20 @@ async function countRows(plan: ImportPlan, { session }: ImportContext): Promise<
 async function closeRecord(
   { findings }: ImportResult,
   plan: ImportPlan,
-  { record, session }: ImportContext,
+  context: ImportContext,
 ): Promise<void> {
+  const { record, session } = context;
   if (findings.missingCount === 0) {
     await record.end(namesOf(plan), plan.accounts);
     return;
   }
   const cluster = new ClusterSchemas(session);
   const schemas = [];
-  for (const { name, before } of plan.schemas)
-    schemas.push({ name, before, fingerprint: await cluster.fingerprint(name) });
+  for (const { name, before } of plan.schemas) {
+    const fingerprint = await cluster.fingerprint(name, before);
+    const isOwn = (await obstacleIn(name, context)) === null;
+    schemas.push({ name, before, fingerprint: isOwn ? fingerprint : null });
+  }
   await record.fail(schemas);
 }
 
@@ -154,7 +177,16 @@ function conclude(
   const totals = `${counted(rows, 'row')} in ${counted((schemas ?? plan.schemas).length, 'schema')}`;
   if (findings.missingCount === 0) {
     report.field('Verified', ...evidence);
-    terminal.line(`All is there: ${totals}${accounts}`);
+    // A cutover has named the accounts that still lack their passwords.
+    const lacks = [
+      ...(plan.lostAccounts > 0 && !choices.isFollowing
+        ? [`the passwords of ${counted(plan.lostAccounts, 'account')}`]
+        : []),
+      ...findings.all.filter(({ isLoss }) => isLoss).map(({ what }) => `the ${what}`),
+    ];
+    const verdict =
+      lacks.length === 0 ? 'All is there' : `The data is there, but not ${lacks.join(' and ')}`;
+    terminal.line(`${verdict}: ${totals}${accounts}`);
     return;
   }
   const next = choices.isFollowing

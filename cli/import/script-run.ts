@@ -8,6 +8,7 @@ import {
   useSchema,
   wireText,
 } from './cluster-connection.ts';
+import { showsLoss } from './core/loss-warnings.ts';
 import type { ImportPlanner, ImportStep } from './core/planner.ts';
 import type { PartBatch } from './input/read-statements.ts';
 import type { ProgressListener } from './progress.ts';
@@ -17,6 +18,8 @@ export interface ScriptOptions {
   readonly planner: ImportPlanner;
   readonly target: ImportTarget;
   readonly characterSet: string | null;
+  /** The statement by which the log shows that the session is the import's. */
+  readonly note: string;
   /** Continue after an error, as `mysql --force` does. */
   readonly isForced: boolean;
   readonly onProgress: ProgressListener;
@@ -37,6 +40,7 @@ export class ScriptRun {
   readonly #options: ScriptOptions;
   /** The kinds of warning that were reported, with their tables. */
   readonly #warnings = new Set<string>();
+  readonly #enumTables = new Set<string>();
   #connection: Connection | null = null;
   #schema = '';
   #rows = 0;
@@ -95,6 +99,7 @@ export class ScriptRun {
     if (Array.isArray(result)) return;
     if ((result.serverStatus & inTransaction) === 0) this.#uncommitted = null;
     else if (result.affectedRows > 0 && step.what !== '') this.#uncommitted ??= step.location;
+    if (step.table?.hasEnum) this.#enumTables.add(step.what);
     if (step.kind !== 'rows') return;
     this.#rows += result.affectedRows;
     if (result.warningStatus > 0) await this.#reportWarnings(connection, step);
@@ -105,14 +110,19 @@ export class ScriptRun {
     for (const { code, message } of await readWarnings(connection)) {
       if (this.#warnings.has(`${code} ${what}`)) continue;
       this.#warnings.add(`${code} ${what}`);
-      this.#options.planner.findings.note(location, `warning ${code}: ${message}`);
+      const { findings, origin } = this.#options.planner;
+      const warning = `warning ${code}: ${message}`;
+      if (origin.isOfTool && showsLoss(code, this.#enumTables.has(what)))
+        findings.refuse(location, `values differ from the dump (${warning})`);
+      else findings.note(location, warning);
     }
   }
 
   async #connected(): Promise<Connection> {
     if (this.#connection !== null) return this.#connection;
-    const { target, characterSet } = this.#options;
+    const { target, characterSet, note } = this.#options;
     this.#connection = await connectToCluster(target);
+    await this.#connection.query(note);
     if (characterSet !== null) await this.#connection.query(`SET NAMES ${characterSet}`);
     return this.#connection;
   }

@@ -53,7 +53,7 @@ export async function printSettingDifferences(
   const options = isCheck
     ? ['Add this to each node.yaml and run binraft restart, before any data is copied:']
     : [
-        'This command changes no setting. Some, such as those of full-text indexes, affect only tables that are created later.',
+        'Only a cutover changes settings. Some, such as those of full-text indexes, affect only tables that are created later.',
         'To make them equal, add this to each node.yaml and run binraft restart:',
       ];
   const usual = hasZone(differences) ? (await findZones(server, { run })).usual : null;
@@ -69,7 +69,7 @@ export function differenceLines(
   differences: readonly SettingDifference[],
   advice: { readonly options: readonly string[]; readonly zone: string },
 ): readonly string[] {
-  const lines = differences.map(describe);
+  const lines = differences.map(describeDifference);
   const settings = nodeSettings(
     differences.filter((one) => one.name !== timeZone && isSettable(one) && !isTlsNew(one)),
   );
@@ -103,7 +103,7 @@ function hasZone(differences: readonly SettingDifference[]): boolean {
   return differences.some(({ name }) => name === timeZone);
 }
 
-function describe(difference: SettingDifference): string {
+export function describeDifference(difference: SettingDifference): string {
   const { name, source, cluster } = difference;
   const ours = cluster === undefined ? 'unknown' : `"${cluster}"`;
   const limit = isSettable(difference) ? '' : ', where it cannot be set';
@@ -115,7 +115,7 @@ function isTlsNew({ name, cluster }: SettingDifference): boolean {
   return name === secureTransport && cluster === 'ON';
 }
 
-function isSettable({ name, source, cluster }: SettingDifference): boolean {
+export function isSettable({ name, source, cluster }: SettingDifference): boolean {
   if (cluster === undefined) return providerOf(name) !== undefined;
   try {
     checkOption(name, source, oldestSupportedVersion);

@@ -80,13 +80,13 @@ export async function compareWithServer(
   const { differences, undecided, evidence } = await withClusterSnapshot(plan, context, (cluster) =>
     compareSnapshots({ source, cluster, skipped, onProgress }),
   );
-  const written = await writtenTables();
-  // Only InnoDB has snapshots, so in other engines a write explains a difference.
-  const findTable = definitionFinder(source);
-  const unstable = written.filter((what) => findTable(what)?.properties['engine'] !== 'InnoDB');
-  for (const difference of differences)
-    if (!unstable.includes(difference.what)) findings.add(difference);
-  for (const what of [...written, ...undecided])
+  for (const difference of differences) findings.add(difference);
+  for (const what of undecided)
+    findings.refuse(
+      what,
+      'altered during the import, so it was not compared; pause schema changes',
+    );
+  for (const what of await writtenTables())
     findings.note(what, 'changed at the source during the import; --follow brings such changes');
   return evidence;
 }

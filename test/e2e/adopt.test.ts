@@ -127,14 +127,15 @@ test('two more nodes get the data', async () => {
   }
 });
 
-test('the adoption has printed the same differences of settings as the import does', async () => {
-  const differences = (output: string) => output.match(/\w+ is ".*" at the source.*/g);
-  const printed = differences(await place.run(asking('import', from, '--follow', '--check')));
-  expect(printed).toEqual([
-    expect.stringMatching(/^group_concat_max_len/),
-    expect.stringMatching(/^time_zone/),
-  ]);
-  expect(differences(adoptOutput)).toEqual(printed);
+test("the cluster has the source's settings that change results", async () => {
+  expect(adoptOutput).toMatch(/Takes: +time_zone=SYSTEM\n +group_concat_max_len=4096\n/);
+  expect(await place.run(asking('import', from, '--follow', '--check'))).not.toContain('Settings:');
+  expect(
+    await askCluster(
+      cluster,
+      'SELECT FROM_UNIXTIME(1782900000) AS at, @@group_concat_max_len AS n',
+    ),
+  ).toEqual([{ at: '2026-07-01 12:00:00', n: 4096 }]);
 });
 
 test('a new account with the name of a deleted one has no privileges', async () => {
@@ -160,11 +161,11 @@ test('following brings all that has changed since the copy, and the cutover lose
 
   const output = await place.run(asking('cutover', '--reuse-comparison', '--timeout', '120'));
 
-  expect(output).toMatch(/^ {2}leaver@%: created, changed or dropped/m);
+  expect(output).toMatch(/^ {2}leaver@%: dropped at the source/m);
   expect(await following.ended, following.output).toBe(0);
   await writers.more();
   expect(await writers.lost((sql) => askCluster(cluster, sql))).toEqual([]);
-  await expect(askCluster(cluster, 'DO 0', 'leaver')).rejects.toThrow(/locked/);
+  expect(await askCluster(cluster, "SELECT 1 FROM mysql.user WHERE User = 'leaver'")).toEqual([]);
   expect(await askCluster(cluster, "SHOW EVENTS FROM shop LIKE 'nightly'")).toMatchObject([
     {
       Status: 'ENABLED',

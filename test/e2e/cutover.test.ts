@@ -292,6 +292,7 @@ test.each([
   { step: 'applying the last changes', writable: [] },
   { step: 'raising AUTO_INCREMENT', writable: [] },
   { step: 'checking for other writers', writable: [] },
+  { step: 'checking that no account', writable: [] },
   { step: 'starting the way back', writable: [] },
   { step: 'recording the phase "opening"', writable: [] },
 ])(

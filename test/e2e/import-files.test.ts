@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { visibleText } from '../../base/visible-text.ts';
+import { findPorts } from '../../cli/changes/find-ports.ts';
 import type { ImportTarget } from '../../cli/import/cluster-connection.ts';
 import type { ImportChoices } from '../../cli/import/import-plan.ts';
 import { runImport } from '../../cli/import/run-import.ts';
@@ -78,10 +79,16 @@ async function importFiles(
 ): Promise<string> {
   const lines: string[] = [];
   const terminal = { hasColours: false, line: (text: string) => lines.push(text), progress() {} };
+  const admin = { host: target.host, port: cluster.node('n1').adminPort };
   const defaults = { isCheck: false, isForced: false, isFollowing: false, characterSet: null };
   await runImport(
     { from: { paths }, schemas: [], ...defaults, ...choices },
-    { terminal, clock: new SystemClock(), target, findPorts: () => expect.unreachable() },
+    {
+      terminal,
+      clock: new SystemClock(),
+      target,
+      findPorts: () => findPorts({ admin, nodes: [], account: target }),
+    },
   ).catch((thrown: unknown) => lines.push(`${codeOf(thrown)}: ${messageOf(thrown)}`));
   return visibleText(lines.join('\n'));
 }
@@ -366,6 +373,12 @@ test.each([
      CREATE TABLE a (a INT PRIMARY KEY); REPLACE INTO a VALUES (1), (1);\n-- Dump completed`,
     'has 1 rows in the cluster, and 2 in the dump',
   ],
+  [
+    "-- Server version 8.4.0\nSET sql_mode = ''; CREATE TABLE a (a CHAR(1)); INSERT INTO a VALUES ('ab');",
+    'values differ from the dump',
+  ],
+  ['-- Server version 8.4.0\nCREATE TABLE a (a INT); INSERT INTO a VALUES (1)', 'was cut off'],
+  ["-- Server version 5.7.44\nCREATE PROCEDURE p() SELECT PASSWORD('a');", 'calls PASSWORD()'],
 ])('a result with missing data is not a success: %j', async (text, cause) => {
   const output = await importText('failed', text);
   expect(output).toContain(cause);
@@ -384,6 +397,20 @@ test('a failed script can be run again, unless its schema has been used since', 
   expect(await importText('again', script(2))).toContain(
     'All is there: 3 rows in 1 schema, 1 account',
   );
+});
+
+test('neither an input nor a repeated import removes a program that somebody else has written', async () => {
+  const script = (last: number): string =>
+    `DROP PROCEDURE IF EXISTS p; CREATE PROCEDURE p() DO 1;
+     CREATE TABLE t (a INT PRIMARY KEY); INSERT INTO t VALUES (1), (${last});`;
+  expect(await importText('programs', script(1))).toContain('error 1062');
+  await administrator.query('DROP PROCEDURE programs.p');
+  await administrator.query('CREATE PROCEDURE programs.p() SELECT 2 AS n');
+  expect(await importText('programs', script(2))).toContain('IMPORT_TARGET_TAKEN');
+  await administrator.query('DROP TABLE programs.t');
+  for (const text of [script(2), 'DROP DATABASE programs; CREATE DATABASE programs;'])
+    expect(await importText('programs', text)).toContain('IMPORT_TARGET_TAKEN');
+  expect((await rowsOf('CALL programs.p()'))[0]).toEqual([{ n: 2 }]);
 });
 
 test('a grant on a schema whose underscore is escaped works', async () => {
@@ -411,4 +438,30 @@ test('a script that loses its session starts over', async () => {
   await administrator.query("DO RELEASE_LOCK('held')");
   expect(await imported).toMatch(/the script starts over.*All is there/s);
   expect(await rowsOf('SELECT a FROM restarted.t')).toEqual([{ a: 1 }, { a: 2 }]);
+});
+
+test('a script that loses its session does not start over if somebody else has written meanwhile', async () => {
+  await administrator.query("DO GET_LOCK('held', 0)");
+  const imported = importText('shared', "CREATE TABLE t (a INT); DO GET_LOCK('held', 600);");
+  const waiting = "SELECT id FROM information_schema.processlist WHERE state = 'User lock'";
+  const session = await eventually(
+    async () => (await rowsOf(waiting))[0] ?? null,
+    'the script waits',
+  );
+  // The write is committed only when the import is about to remove the table.
+  for (const sql of [
+    'BEGIN',
+    'INSERT INTO shared.t VALUES (7)',
+    `KILL ${Object.values(session)[0]}`,
+  ])
+    await administrator.query(sql);
+  const locking = "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%metadata lock'";
+  await eventually(
+    async () => (await rowsOf(locking))[0] ?? null,
+    'the import waits for the write',
+  );
+  await administrator.query('COMMIT');
+  await administrator.query("DO RELEASE_LOCK('held')");
+  expect(await imported).toMatch(/IMPORT_TARGET_TAKEN.*written to table shared\.t/);
+  expect(await rowsOf('TABLE shared.t')).toEqual([{ a: 7 }]);
 });

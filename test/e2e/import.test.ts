@@ -14,7 +14,9 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { runAt } from '../support/followed-source.ts';
+import { writeHidden } from '../support/hidden-write.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
+import { testInstallation } from '../support/mysql-server.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 import { sourceSeries, startSource } from '../support/source-server.ts';
@@ -206,11 +208,16 @@ test('an application that writes all the time moves with --follow, and every row
   await cluster.transfer(null);
   for (let more = 0; more < 50; more += 1) await write();
   await old.query('SET GLOBAL super_read_only = ON');
+  await eventually(
+    async () => second.output.includes('The source is read-only') || null,
+    'it is noticed',
+  );
+  const stopped = ['--source-is-stopped', '--no-way-back'];
+  expect(await runCommand(['cutover', ...words(...stopped).slice(1)])).toMatchObject({ status: 0 });
   const status = await second.ended;
   const { output } = second;
   expect(output).toContain('following resumes where it stopped');
   expect(output).toMatch(/following: [\d.]+ MB of its binlog behind/);
-  expect(output).toContain('changes of accounts after the copy are not followed');
   expect(output).toContain('the checksums of 4 of 4 tables equal those at the source');
   expect(status).toBe(0);
   await old.query('SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF');
@@ -271,7 +278,9 @@ test('a dump with the defaults of mysqldump comes in, but over nothing that is t
   await runMySqlClient('mysqldump', args, { output: dump });
   const refused = await importFrom(dump, 'shop');
   expect(refused).toMatchObject({ status: 1 });
-  expect(refused.output).toContain('IMPORT_TARGET_TAKEN: the cluster has tables in shop');
+  expect(refused.output).toContain(
+    'IMPORT_TARGET_TAKEN: the cluster has tables or programs in shop',
+  );
   const taken = await importFrom(dump, 'copy');
   expect(taken).toMatchObject({ status: 0 });
   const app = await connectAs('app', cluster.appPassword);
@@ -334,6 +343,66 @@ test.each([
     app.destroy();
   },
 );
+
+test.each([
+  ['inserted', "INSERT INTO a VALUES (3, 'mine')", "SELECT 1 FROM a WHERE note = 'mine'"],
+  ['updated', "UPDATE a SET note = 'mine' WHERE n = 2", "SELECT 1 FROM a WHERE note = 'mine'"],
+  ['created', 'CREATE TABLE mine SELECT 1', 'TABLE mine'],
+  ['stored', 'CREATE FUNCTION mine() RETURNS INT NO SQL RETURN 1', 'SELECT mine()'],
+])(
+  'a killed copy is not repeated over what was %s since, also after a change of leader',
+  async (name, write, read) => {
+    const dump = join(folder, `${name}.sql`);
+    const withValue = (value: number): string =>
+      `-- MySQL dump 10.13\nSET foreign_key_checks = 0;
+     CREATE TABLE a (n INT PRIMARY KEY, note TEXT); INSERT INTO a VALUES (${value}, ''), (2, '');
+     CREATE TABLE b (n INT); INSERT INTO b VALUES (GET_LOCK('${name}', 600));\n-- Dump completed`;
+    const app = await connectAs('administrator', administratorPassword());
+    await app.query(`DO GET_LOCK('${name}', 0)`);
+    writeFileSync(dump, withValue(1));
+    const held = startImport(dump, name);
+    await eventually(() => app.query(`TABLE ${name}.b`), 'the copy has come to its last table');
+    await killAndAwait(held.child.pid ?? 0);
+    for (const sql of [`DO RELEASE_LOCK('${name}')`, `USE ${name}`, write]) await app.query(sql);
+    await cluster.transfer(null);
+
+    for (const value of [1, 7]) {
+      writeFileSync(dump, withValue(value));
+      const { status, output } = await importFrom(dump, name);
+      expect(output).toMatch(/IMPORT_TARGET_TAKEN.*another session has written to/);
+      expect(status).toBe(1);
+    }
+
+    expect((await app.query(read))[0]).toHaveLength(1);
+    await app.query(`DROP DATABASE ${name}`);
+    expect((await importFrom(dump, name)).output).toContain('All is there: 3 rows');
+    app.destroy();
+  },
+);
+
+test('a killed copy is resumed, but not removed, if the log cannot tell who has written to it', async () => {
+  const dump = join(folder, 'unknown.sql');
+  const withValue = (value: number): string =>
+    `-- MySQL dump 10.13\nSET foreign_key_checks = 0; CREATE TABLE a (n INT); INSERT INTO a VALUES (${value});
+     CREATE TABLE b (n INT); INSERT INTO b VALUES (GET_LOCK('unknown', 600));\n-- Dump completed`;
+  const app = await connectAs('app', cluster.appPassword);
+  await app.query("DO GET_LOCK('unknown', 0)");
+  writeFileSync(dump, withValue(1));
+  const held = startImport(dump, 'unknown');
+  await eventually(() => app.query('TABLE unknown.b'), 'the copy has come to its last table');
+  await killAndAwait(held.child.pid ?? 0);
+  await app.query("DO RELEASE_LOCK('unknown')");
+  // The nodes refuse this position like one that they have purged.
+  await app.query(
+    "UPDATE binraft_import.watched SET what = JSON_SET(CONVERT(what USING utf8mb4), '$.seen', CONCAT(UUID(), ':1'))",
+  );
+  app.destroy();
+
+  writeFileSync(dump, withValue(7));
+  expect((await importFrom(dump, 'unknown')).output).toMatch(/TARGET_TAKEN.*it is unknown whether/);
+  writeFileSync(dump, withValue(1));
+  expect((await importFrom(dump, 'unknown')).output).toMatch(/Resuming.*All is there: 2 rows/s);
+});
 
 test.each(sourceSeries)('definitions and values of MySQL %s arrive unchanged', async (series) => {
   await using server = await startSource({ series });
@@ -436,4 +505,26 @@ test('with --ca-file the password goes to nodes of that cluster alone', async ()
   const refused = await look(other);
   expect(refused.output).toContain('certificate');
   expect(refused.status).not.toBe(0);
+});
+
+test('an imported library is compared by binraft check', async () => {
+  // MySQL 8 has no libraries, and compares the function alone.
+  const hasLibraries = !(await testInstallation()).version.startsWith('8.');
+  const [kind, definition] = hasLibraries
+    ? ['LIBRARY', 'LANGUAGE JAVASCRIPT AS $$ export const a = 1; $$']
+    : ['FUNCTION', '() RETURNS INT NO SQL RETURN 1'];
+  const script = join(folder, 'library.sql');
+  writeFileSync(script, `CREATE ${kind} tools ${definition};`);
+  expect((await importFrom(script, 'code')).output).toContain('All is there');
+  const check = (...names: string[]) =>
+    runCommand(['check', ...names, '--admin', `127.0.0.1:${cluster.nodes[0]?.adminPort}`]);
+  expect((await check('code')).output).toMatch(/^EQUAL/m);
+  const { node: leader } = await cluster.leader();
+  const replica = leader === 'n2' ? 'n3' : 'n2';
+
+  await writeHidden(cluster.node(replica), await cluster.nodeStatus(replica), [
+    `DROP ${kind} code.tools`,
+  ]);
+
+  expect((await check('code')).output).toMatch(/code\.tools.*NOT EQUAL|NOT EQUAL.*code\.tools/s);
 });

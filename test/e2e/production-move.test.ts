@@ -187,21 +187,14 @@ test('the check names what would change, and its advice makes the settings equal
   expect(await mustSucceed(importArgs('--check'))).not.toContain('Settings:');
 });
 
-test('a source that is read-only for five seconds is still followed', async () => {
+test('a source that is read-only for a while is still followed', async () => {
   following = await follow();
-  await following.says('run it with --until-cutover');
 
-  await ask('source', 'SET GLOBAL super_read_only = ON');
-  await following.says('The source is read-only. If that lasts');
-  await ask('source', 'DO SLEEP(5)', 'SET GLOBAL read_only = OFF');
-
-  await following.says('writable again');
-  following.child.kill('SIGKILL');
-  await following.ended;
-  following = await follow('--until-cutover');
   await ask('source', 'SET GLOBAL super_read_only = ON');
   await following.says('following continues until binraft cutover');
   await ask('source', 'SET GLOBAL read_only = OFF');
+
+  await following.says('writable again');
 });
 
 test('patterns cover the imported schemas, and an account with a lost password keeps its limits', async () => {
@@ -244,10 +237,9 @@ test('the cutover refuses until a missing table is dropped and a connected clien
     /Cannot log in:(?=.*\n {2}legacy: )(?=.*\n {2}app: ).*CUTOVER_REFUSED/s,
   );
   await mustSucceed(cutoverArgs('--dry-run', '--ignore-accounts'));
-  expect((await runCommand(cutoverArgs('--ignore-accounts', 'legacy,app@%'))).output).toMatch(
-    /Cannot log in:\n {2}tenants: .*two passwords.*\n.*CUTOVER_REFUSED/,
+  expect((await runCommand(cutoverArgs('--ignore-accounts', 'legacy'))).output).toMatch(
+    /Cannot log in:\n {2}app: .*\n.*CUTOVER_REFUSED/,
   );
-  await ask('cluster', rotate);
   await mustSucceed(cutoverArgs('--dry-run', '--ignore-accounts', 'legacy,app@%'));
 
   writeFileSync(join(cluster.directory, 'app.password'), password);
@@ -273,6 +265,7 @@ test('the cutover refuses until a missing table is dropped and a connected clien
   for (const secret of [password, newPassword]) {
     using backup = await logIn(port, 'backup', secret);
     await backup.query('FLUSH LOCAL TABLES');
+    using _tenants = await logIn(port, 'tenants', secret);
   }
   using clerk = await logIn(port, 'clerk');
   expect(

@@ -378,6 +378,7 @@ describe.each(['5.7', '8.0'] as const)('replicas of MySQL %s', (series) => {
     using server = await OldServer.open(addressOf(replica, 'managed'));
     const run = (sql: string) => server.query(sql);
     const actions = cutoverActions({
+      checkUnchanged: () => Promise.resolve(),
       ...{ server, follower, sourceFence: null, wayBack: null, clock: new SystemClock() },
       outlook: { source: await readSourceState(run), binlogPorts: [] },
       writers: { check: () => Promise.resolve() },

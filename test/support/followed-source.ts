@@ -65,6 +65,7 @@ export function openFollower(
     schemas: [],
     missing: [],
     claimSchema: () => Promise.resolve(),
+    watch: { obstacle: () => Promise.resolve(null) },
     clock,
     terminal: { line: () => undefined },
     ...options,

@@ -27,6 +27,9 @@ export interface ClusterAccounts extends GrantTargets {
   readonly isFollowing?: boolean;
 }
 
+/** The accounts, as `user@host`, that may be definers in the cluster. */
+export type Definers = Pick<ReadonlySet<string>, 'has'>;
+
 export interface AccountStep {
   readonly what: string;
   readonly sql: string;
@@ -43,7 +46,8 @@ const ownAccounts =
 /** The accounts with which managed services run their servers. */
 const providerAccounts =
   /^(?:rds(?:admin|repladmin|proxyadmin)\w*|azure_superuser|aliyun_root|cloudsql(?:applier|export|import|oneshot|observabilityadmin|replica))@/;
-const accountName = "(?:`(?:[^`]|``)*`|'(?:[^']|'')*')(?:@(?:`(?:[^`]|``)*`|'(?:[^']|'')*'))?";
+export const accountName =
+  "(?:`(?:[^`]|``)*`|'(?:[^']|'')*')(?:@(?:`(?:[^`]|``)*`|'(?:[^']|'')*'))?";
 const defaultRoles = new RegExp(` DEFAULT ROLE (${accountName}(?:,\\s*${accountName})*)`);
 
 /** Whether an account serves the source server itself, and no application. */
@@ -103,32 +107,28 @@ export function planAccounts(
 
 function creationOf(
   account: OldAccount,
-  { plugins, disabledPlugins, isFollowing, validatesPasswords }: ClusterAccounts,
+  cluster: ClusterAccounts,
   findings: ImportFinding[],
 ): readonly string[] {
+  const { disabledPlugins, isFollowing } = cluster;
   const { name, definition } = account;
   const quoted = quotedAccount(name);
   const create = `CREATE USER IF NOT EXISTS ${quoted}`;
   if (definition === '') return [`CREATE ROLE IF NOT EXISTS ${quoted}`];
-  const rest = definition
-    .replace(new RegExp(`^CREATE USER ${accountName}`), '')
-    .replace(defaultRoles, '');
-  const [identified = '', plugin = 'mysql_native_password', hash] =
-    /^ IDENTIFIED WITH '([^']+)'( AS (?:0x[0-9A-F]+|'(?:[^'\\]|\\.|'')*'))?/i.exec(rest) ?? [];
-  const isRefused =
-    validatesPasswords === true && hash === undefined && plugin.endsWith('_password');
-  const options = rest.slice(identified.length);
-  if (plugins.has(plugin) && !isRefused)
-    return [`${create}${rest}`, ...bothPasswords(account, plugin, identified)];
+  const { identified, plugin, hash, options } = partsOf(account);
+  // Two statements are one step, because repeating only the second would lose a password.
+  const both = account.retainedHash === undefined ? [] : [passwordStatements(account).join('; ')];
+  if (canHavePassword(account, cluster)) return [`${create}${identified}${options}`, ...both];
   const random = `${create} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD`;
   // This is a role, which needs no password.
   if (identified !== '' && hash === undefined && options.includes(' ACCOUNT LOCK'))
     return [`${random}${options}`];
-  const cause = isRefused
+  const cause = cluster.plugins.has(plugin)
     ? 'the password policy refuses an empty password'
     : `MySQL can no longer read its password (${plugin})`;
   findings.push({
     kind: 'note',
+    isLoss: true,
     what: name,
     why: `locked, because ${cause}; run ALTER USER … IDENTIFIED BY '…' ${isFollowing ? 'before the cutover, which unlocks it' : 'ACCOUNT UNLOCK'}`,
   });
@@ -148,22 +148,66 @@ function creationOf(
   ];
 }
 
-/** The two statements are one step, because repeating only the second would lose a password. */
-function bothPasswords(
-  { name, definition, retainedHash }: OldAccount,
-  plugin: string,
-  identified: string,
-): readonly string[] {
-  if (retainedHash === undefined) return [];
-  const alter = `ALTER USER ${quotedAccount(name)}`;
-  const [expired = ''] = / PASSWORD EXPIRE(?= ACCOUNT)/.exec(definition) ?? [];
-  return [
-    `${alter} IDENTIFIED WITH '${plugin}' AS 0x${retainedHash}; ${alter}${identified} RETAIN CURRENT PASSWORD${expired}`,
-  ];
+export interface AccountParts {
+  /** The clause with the plugin and the hash. */
+  readonly identified: string;
+  readonly plugin: string;
+  /** The clause `AS …`; absent for an empty password. */
+  readonly hash: string | undefined;
+  /** The later clauses, without the default roles. */
+  readonly options: string;
+}
+
+export function partsOf({ definition }: OldAccount): AccountParts {
+  const rest = definition
+    .replace(new RegExp(`^CREATE USER ${accountName}`), '')
+    .replace(defaultRoles, '');
+  const [identified = '', plugin = 'mysql_native_password', hash] =
+    /^ IDENTIFIED WITH '([^']+)'( AS (?:0x[0-9A-F]+|'(?:[^'\\]|\\.|'')*'))?/i.exec(rest) ?? [];
+  return { identified, plugin, hash, options: rest.slice(identified.length) };
+}
+
+/** Whether the cluster can give the account the password that it has at the source. */
+export function canHavePassword(
+  account: OldAccount,
+  { plugins, validatesPasswords }: Pick<ClusterAccounts, 'plugins' | 'validatesPasswords'>,
+): boolean {
+  const { plugin, hash } = partsOf(account);
+  const isEmpty = hash === undefined && plugin.endsWith('_password');
+  return plugins.has(plugin) && !(isEmpty && validatesPasswords === true);
+}
+
+/** Gives an existing account of this name these passwords, and no other. */
+export function passwordStatements(account: OldAccount): readonly string[] {
+  const { plugin, hash = " AS ''", options } = partsOf(account);
+  const alter = `ALTER USER ${quotedAccount(account.name)}`;
+  const set = `${alter} IDENTIFIED WITH '${plugin}'`;
+  const [expired = ''] = / PASSWORD EXPIRE(?= ACCOUNT)/.exec(options) ?? [];
+  return account.retainedHash === undefined
+    ? [`${alter} DISCARD OLD PASSWORD`, `${set}${hash}${expired}`]
+    : [`${set} AS 0x${account.retainedHash}`, `${set}${hash} RETAIN CURRENT PASSWORD${expired}`];
+}
+
+export function isUnlocked({ definition }: OldAccount): boolean {
+  return definition.includes(' ACCOUNT UNLOCK');
+}
+
+/**
+ * The accounts that stay definers when a whole server is imported. One that is missing there must
+ * not be replaced by the administrator, whose privileges its views and programs would get.
+ */
+export function serverDefiners(
+  owners: ReadonlySet<string>,
+  existing: ReadonlySet<string>,
+): Definers {
+  return {
+    has: (name) =>
+      owners.has(name) || (!ownAccounts.test(name) && whyLeftOut(name, existing) === null),
+  };
 }
 
 /** The clauses of SHOW CREATE USER that do not depend on the password. */
-function keptOptions(options: string): Record<'limits' | 'lifetime' | 'later', string> {
+export function keptOptions(options: string): Record<'limits' | 'lifetime' | 'later', string> {
   const [earlier = '', later = ''] = options.split(/ ACCOUNT (?:UN)?LOCK(.*)/s);
   const [requirement = ''] =
     /REQUIRE(?: (?:NONE|SSL|X509)|(?: (?:SUBJECT|ISSUER|CIPHER) '(?:[^'\\]|\\.|'')*')+)/i.exec(

@@ -1,12 +1,12 @@
-import { missingFunctionsIn, replaceCollations } from './other-dialects.ts';
+import type { Definers } from './accounts.ts';
+import { missingFunctionsIn, replaceCollations, wasBuiltIn } from './other-dialects.ts';
 import type { ParsedSql } from './parsed-sql.ts';
 import { keepCollations, removeIgnoredClauses, utf8mb4CollationOf } from './source-defaults.ts';
 import { accountAt, type StatementTarget } from './statement-target.ts';
 import { type AdaptedDefinition, TableDefinition } from './table-definition.ts';
 
 export interface DefinitionContext {
-  /** The accounts, as `user@host`, that may be definers in the cluster. */
-  readonly definers: ReadonlySet<string>;
+  readonly definers: Definers;
   /** The stored functions that the input has created, in lower case. */
   readonly functions: ReadonlySet<string>;
   /** True if the statement was copied from another server, where its events may still run. */
@@ -63,13 +63,15 @@ function removeEncryption(sql: ParsedSql, target: StatementTarget): readonly str
 function adaptProgram(
   sql: ParsedSql,
   target: StatementTarget,
-  { definers, functions, isCopy, isFollowing }: DefinitionContext,
+  { definers, functions, isCopy, isFollowing, sourceVersion = '' }: DefinitionContext,
 ): AdaptedDefinition {
   const notes: string[] = [];
   const missing = missingFunctionsIn(sql).filter((name) => !functions.has(name));
   const calls = `calls ${missing.join('(), ').toUpperCase()}(), which MySQL does not have`;
-  if (missing.length > 0 && target.kind === 'view') return { refusal: calls, notes };
-  if (missing.length > 0) notes.push(`${calls}, so it fails when it runs`);
+  const hasWorked = missing.some((name) => wasBuiltIn(name, sourceVersion));
+  if (missing.length > 0 && (target.kind === 'view' || hasWorked)) return { refusal: calls, notes };
+  if (missing.length > 0)
+    notes.push(`${calls}, so it fails unless a stored function has that name`);
 
   const definer = sql.find({ from: 1, to: target.kindAt }, 'definer');
   if (definer !== -1 && sql.mark(definer + 1) === '=' && sql.word(definer + 2) !== 'current_user') {

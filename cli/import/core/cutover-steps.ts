@@ -10,6 +10,7 @@ export type MoveAction =
   | 'catch-up'
   | 'raise-counters'
   | 'check-other-writers'
+  | 'check-accounts'
   | 'start-way-back'
   | 'confirm-fence'
   | 'open-cluster'
@@ -62,6 +63,7 @@ export function* cutOver(): MoveProcedure {
     'catch-up',
     'raise-counters',
     'check-other-writers',
+    'check-accounts',
     'start-way-back',
     'confirm-fence',
   ]);

@@ -32,6 +32,12 @@ export class DumpOrigin {
     return this.#isInDump;
   }
 
+  /** A program has written the current file. Only people leave a delimiter out, or cut a value. */
+  get isOfTool(): boolean {
+    const hasHeader = this.#isInDump || this.#isPhpMyAdmin || this.serverVersion !== undefined;
+    return hasHeader || this.#savesCharacterSet;
+  }
+
   read(part: DumpPart): void {
     if (part.kind === 'statement') this.#readStatement(part.sql);
     else if (part.kind === 'comment') this.#readComment(part.text, part.location);
@@ -72,6 +78,8 @@ export class DumpOrigin {
       this.#cutOff(location, 'the last statements of mysqldump are missing');
     else if (this.#isPhpMyAdmin && this.#isInTransaction)
       this.#cutOff(location, 'the final COMMIT of phpMyAdmin is missing');
+    else if (ending === 'undelimited' && this.isOfTool)
+      this.#cutOff(location, 'the last statement has no delimiter; if it is whole, add one');
     else if (ending === 'undelimited')
       this.#findings.note(location, 'the last statement has no delimiter; is the file complete?');
     this.#isInDump = false;

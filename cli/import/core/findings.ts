@@ -5,6 +5,8 @@ export interface ImportFinding {
   /** Such as `table shop.orders` or `dump.sql line 12`. */
   readonly what: string;
   readonly why: string;
+  /** Set for a note about something that the source has, and the cluster does not get. */
+  readonly isLoss?: boolean;
 }
 
 /** How many objects a line names. */
@@ -46,6 +48,10 @@ export class FindingList {
 
   note(what: string, why: string): void {
     this.add({ kind: 'note', what, why });
+  }
+
+  loss(what: string, why: string): void {
+    this.add({ kind: 'note', isLoss: true, what, why });
   }
 
   refuse(what: string, why: string): void {

@@ -15,6 +15,8 @@ export interface SchemaUse {
   isDropped: boolean;
   /** The names of the tables and views that the input creates, drops or renames. */
   readonly defined: Set<string>;
+  /** The stored programs that it drops, as in `procedure tidy`, in lower case. */
+  readonly droppedPrograms: Set<string>;
   /** The tables that it uses before it has created them, each with the first location. */
   readonly required: Map<string, string>;
 }
@@ -67,6 +69,7 @@ export class InputSurvey {
       isManaged: false,
       isDropped: false,
       defined: new Set(),
+      droppedPrograms: new Set(),
       required: new Map(),
     };
     this.schemas.set(schema, use);

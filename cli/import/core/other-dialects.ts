@@ -10,11 +10,13 @@ const missingFunctions = [
   'interiorringn|intersects|isclosed|isempty|issimple|json_append|linefromtext|linestringfromtext',
   'mlinefromtext|mpointfromtext|mpolyfromtext|numgeometries|numinteriorrings|numpoints|old_password',
   'overlaps|password|pointfromtext|pointn|polyfromtext|polygonfromtext|srid|startpoint|touches',
-  // MariaDB's own.
+];
+const ofMariaDb = [
   'add_months|column_create|column_get|json_compact|json_detailed|json_exists|json_loose|json_query',
   'lastval|median|nextval|percentile_cont|setval|sformat|spider_direct_sql|to_char|natural_sort_key',
 ];
-const missingFunction = new RegExp(`^(?:${missingFunctions.join('|')})$`);
+const missingFunction = new RegExp(`^(?:${[...missingFunctions, ...ofMariaDb].join('|')})$`);
+const mariaDbFunction = new RegExp(`^(?:${ofMariaDb.join('|')})$`);
 /** After these words, a name with a parenthesis does not call a built-in function. */
 const namingWords =
   /^(?:call|exists|function|index|insert|into|key|procedure|references|table|view)$/;
@@ -25,6 +27,12 @@ const missingModes =
 /** The functions that this statement calls and MySQL does not have, in lower case. */
 export function missingFunctionsIn(sql: ParsedSql): readonly string[] {
   return functionsCalledIn(sql).filter((name) => missingFunction.test(name));
+}
+
+/** Whether a server of this `VERSION()` has built in one of the functions that MySQL lacks now. */
+export function wasBuiltIn(name: string, version: string): boolean {
+  if (/mariadb|^1[01]\./i.test(version)) return true;
+  return version.startsWith('5.') && !mariaDbFunction.test(name);
 }
 
 /** The words that this statement uses like built-in functions, in lower case. */

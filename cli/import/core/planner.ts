@@ -1,3 +1,4 @@
+import type { Definers } from './accounts.ts';
 import { adaptDefinition } from './adapt-definition.ts';
 import { declaredFacts } from './declared-facts.ts';
 import { DumpOrigin } from './dump-origin.ts';
@@ -43,10 +44,11 @@ export interface ImportStep {
 export interface PlannerOptions {
   /** The schemas to import; empty for all. A single one is also the initial current schema. */
   readonly only: readonly string[];
-  /** The accounts, as `user@host`, that may be definers in the cluster. */
-  readonly definers: ReadonlySet<string>;
+  readonly definers: Definers;
   /** True if the input is known to be a dump, although it may have no header. */
   readonly isDump?: boolean;
+  /** A `?` is imported although the dump may have it in place of another character. */
+  readonly acceptsQuestionMarks?: boolean | undefined;
   /** The import follows its source until a cutover. */
   readonly isFollowing?: boolean;
   /** The `VERSION()` of the source server; absent for files. */
@@ -59,6 +61,8 @@ export interface PlannerOptions {
 
 /** The current schema in place of one that is not imported. It exists, and takes no writes. */
 export const neutralSchema = 'information_schema';
+
+const questionMark = 0x3f;
 
 /** True if the import leaves this schema out. */
 export function isExcluded(schema: string, only: readonly string[]): boolean {
@@ -74,10 +78,12 @@ export class ImportPlanner {
   readonly survey = new InputSurvey();
   readonly origin = new DumpOrigin(this.findings);
   readonly #options: PlannerOptions;
-  readonly #definers: Set<string>;
+  readonly #definers: Definers;
   readonly #functions = new Set<string>();
   /** The tables that cannot be created. Their rows are skipped. */
   readonly #refused = new Set<string>();
+  /** The tables with characters that the dump's character set, which is the value, may lack. */
+  readonly #narrowed = new Map<string, string>();
   #schema: string;
   /** The table that the latest definition created. A dump has each table's rows right after it. */
   #newTable = '';
@@ -88,7 +94,9 @@ export class ImportPlanner {
 
   constructor(options: PlannerOptions) {
     this.#options = options;
-    this.#definers = new Set(options.definers);
+    this.#definers = {
+      has: (name) => options.definers.has(name) || this.survey.accounts.has(name),
+    };
     this.#schema = options.only.length === 1 ? (options.only[0] ?? '') : '';
   }
 
@@ -161,11 +169,8 @@ export class ImportPlanner {
     if (target !== null && sql.word(0) === 'create') {
       const roles = sql.find(sql.rest(target.afterName), 'default');
       const list = { from: target.nameAt, to: roles === -1 ? sql.length : roles };
-      for (const { from } of sql.items(list)) {
-        const { account } = accountAt(sql, from);
-        this.survey.accounts.add(account);
-        this.#definers.add(account);
-      }
+      for (const { from } of sql.items(list))
+        this.survey.accounts.add(accountAt(sql, from).account);
     }
     return this.#step('definition', statement, '');
   }
@@ -214,7 +219,7 @@ export class ImportPlanner {
       return this.refuse('the input', why);
     }
     if (/^table mysql\.(?:user|global_priv)$/i.test(what))
-      this.findings.note(
+      this.findings.loss(
         'accounts',
         'not imported from a dump; import from the server to get them',
       );
@@ -246,6 +251,7 @@ export class ImportPlanner {
     const what = objectLabel('table', table.schema, table.name);
     const { survey } = this;
     survey.needTable(table, location);
+    this.#checkNarrowed(what, sql);
     survey.rowBytes.set(what, (survey.rowBytes.get(what) ?? 0) + sql.bytes.length);
     // Order does not matter for literal rows in a table that has no trigger and checks no parent.
     const isIndependent =
@@ -283,6 +289,15 @@ export class ImportPlanner {
     return definition.isSelfContained ? { ...step, table: definition } : step;
   }
 
+  /** The server has written a question mark for each such character. */
+  #checkNarrowed(what: string, sql: ParsedSql): void {
+    const written = this.#narrowed.get(what);
+    if (written === undefined || !sql.bytes.includes(questionMark)) return;
+    const why = `the dump is in ${written}, so a ? in its rows may have been a character such as an emoji; dump with --default-character-set=utf8mb4`;
+    if (this.#options.acceptsQuestionMarks) this.findings.note(what, why);
+    else this.findings.refuse(what, `${why}, or add --accept-question-marks`);
+  }
+
   #noteLimitsOfFile(
     { schema, name }: InputTable,
     definition: TableDefinition,
@@ -291,10 +306,7 @@ export class ImportPlanner {
     const what = objectLabel('table', schema, name);
     const written = settings.get('character_set_results') ?? 'utf8mb4';
     if (definition.hasUtf8mb4 && !/utf8mb4|binary|gb18030/i.test(written))
-      this.findings.note(
-        what,
-        `the dump is in ${written}, so it has ? for characters such as emoji; dump with --default-character-set=utf8mb4`,
-      );
+      this.#narrowed.set(what, written);
     if (definition.hasRoundedFloats)
       this.findings.note(what, 'a dump has only six digits of each FLOAT value');
     if (definition.hasJson)
@@ -330,8 +342,11 @@ export class ImportPlanner {
     const { sql, location } = statement;
     if (target.kind === 'sequence') return null;
     const existed = this.survey.objects.delete(what);
-    if (target.kind !== 'table' && target.kind !== 'view')
+    if (target.kind !== 'table' && target.kind !== 'view') {
+      const { droppedPrograms } = this.survey.use(target.schema ?? this.#schema);
+      droppedPrograms.add(`${target.kind} ${target.name.toLowerCase()}`);
       return this.#step('definition', statement, what);
+    }
     const items = sql.items(sql.rest(target.nameAt));
     for (const { from } of items) {
       const { schema, name } = nameAtIndex(sql, from);

@@ -2,6 +2,7 @@ import { fromUtf8 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import { StatusCode } from '../../../mysql-bridge/formats/binlog/query-status.ts';
 import { wireText } from '../cluster-connection.ts';
+import type { Definers } from '../core/accounts.ts';
 import { adaptDefinition } from '../core/adapt-definition.ts';
 import type { AdaptedDefinition } from '../core/table-definition.ts';
 import type { FollowedDdl } from './classify-statement.ts';
@@ -13,7 +14,7 @@ export interface DdlOrigin {
   /** The status variables of its event. */
   readonly variables: Uint8Array;
   readonly sourceVersion: string;
-  readonly definers: ReadonlySet<string>;
+  readonly definers: Definers;
 }
 
 const utf8mb4Default = 255;

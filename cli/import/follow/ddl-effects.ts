@@ -1,11 +1,15 @@
 import type { ParsedSql, TokenRange } from '../core/parsed-sql.ts';
+import type { WrittenObject } from '../watch/logged-writes.ts';
 import type { FollowedDdl } from './classify-statement.ts';
 
-// What an ALTER TABLE does to rows, although the binlog has no row events for it. Pure.
+// What DDL does to rows, although the binlog has no row events for it. Pure.
 
 /** The result of these functions depends on chance, on the server or on the session. */
 const unrepeatable =
   /^(?:uuid|uuid_short|rand|random_bytes|sysdate|connection_id|version|(?:current_|session_|system_)?user)$/;
+
+const removingClause =
+  /^(?:truncate|discard|reorganize|drop(?! (?:index|key|primary|foreign|check|constraint)$)) /;
 
 /** Whether it fills a new column with values that another server may choose differently. */
 export function addsUnrepeatableValues(ddl: FollowedDdl): boolean {
@@ -39,6 +43,22 @@ export function maySwapValues(ddl: FollowedDdl): boolean {
     clauses.some(({ from }) => sql.word(from) === 'exchange') ||
     names.some(({ before, after }) => before !== after && names.some((one) => one.after === before))
   );
+}
+
+/** The objects whose contents it deletes or replaces, in whole or in part. */
+export function removedBy(ddl: FollowedDdl): readonly WrittenObject[] {
+  const { sql, target, schema, objects } = ddl;
+  const verb = sql.word(0);
+  const { kind, name } = target;
+  if (kind === 'schema') return verb === 'drop' ? [{ schema, kind, name: '' }] : [];
+  const tables = objects.map((one) => ({ ...one, kind: 'table' }));
+  if (kind === 'view') return verb === 'create' && sql.word(1) !== 'or' ? [] : tables;
+  if (kind !== 'table') return verb === 'drop' ? [{ schema, kind, name }] : [];
+  const isWhole = /^(?:drop|truncate)$/.test(verb) && sql.word(target.kindAt) !== 'index';
+  const isPart = clausesOf(ddl).some(({ from }) =>
+    removingClause.test(`${sql.word(from)} ${sql.word(from + 1)}`),
+  );
+  return isWhole || isPart ? tables : [];
 }
 
 function columnNamesOf(sql: ParsedSql, clause: number): { before?: string; after: string | null } {

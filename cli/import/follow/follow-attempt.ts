@@ -39,6 +39,7 @@ export interface FollowOptions {
   readonly missing: readonly ImportFinding[];
   /** Is awaited before a new schema is created, so that an import that starts over removes it. */
   readonly claimSchema: (name: string) => Promise<void>;
+  readonly watch: ApplierParts['watch'];
   readonly clock: Clock;
   readonly terminal: { line(text: string): void };
 }
@@ -83,7 +84,7 @@ export class FollowAttempt {
     memory: FollowMemory,
     connections: DisposableStack,
   ): Promise<FollowAttempt> {
-    const { target, clock, plannerOptions, claimSchema } = options;
+    const { target, clock, plannerOptions, claimSchema, watch } = options;
     const { forms, hints, findings, systemZones } = memory;
     const writer = connections.use(new AttemptSession(target, 'bytes'));
     const reader = connections.use(new AttemptSession(target, 'text'));
@@ -125,6 +126,7 @@ export class FollowAttempt {
         definers: plannerOptions.definers,
         findings,
         claimSchema,
+        watch,
       };
       return new FollowAttempt(source, parts, memory);
     });

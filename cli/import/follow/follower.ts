@@ -98,11 +98,6 @@ export class Follower implements AsyncDisposable {
   get findings(): FindingList {
     const { findings, stored } = this.#memory;
     for (const finding of [...this.#options.missing, ...stored.missing]) findings.add(finding);
-    if (stored.skipped.accounts !== undefined)
-      findings.note(
-        'accounts',
-        'changes of accounts after the copy are not followed; repeat them in the cluster',
-      );
     return findings;
   }
 

@@ -1,14 +1,21 @@
+import { schemaObjectsSql } from '../../../mysql-bridge/formats/sql/object-kinds.ts';
+import { tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { queryOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
 import { prepareStatement } from '../../../mysql-bridge/replication/replay/statements/prepare-statement.ts';
+import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
 import { versionNumber } from '../../../mysql-bridge/server/mysql-version.ts';
+import type { Definers } from '../core/accounts.ts';
 import type { FindingList } from '../core/findings.ts';
+import { literal } from '../move/sql.ts';
 import { upgradeRisks } from '../upgrade-risks.ts';
+import type { WriteWatch } from '../watch/write-watch.ts';
 import { adaptDdl } from './adapt-ddl.ts';
 import type { AttemptSession } from './attempt-session.ts';
 import type { BinlogFacts } from './check-source.ts';
 import { classifyStatement, type FollowedDdl } from './classify-statement.ts';
 import { applyDdlOnce } from './ddl-applier.ts';
+import { removedBy } from './ddl-effects.ts';
 import type { FollowProgress } from './follow-progress.ts';
 import { isSameTransaction, type SkipRule, type SourceTransaction } from './follow-state.ts';
 import { FollowStop } from './interruptions.ts';
@@ -27,10 +34,11 @@ export interface ApplierParts {
   /** The result of `findSystemZone`. */
   readonly systemZone: string | null;
   readonly applierVersion: number;
-  readonly definers: ReadonlySet<string>;
+  readonly definers: Definers;
   readonly findings: FindingList;
   /** Is awaited before a schema is created. */
   readonly claimSchema: (name: string) => Promise<void>;
+  readonly watch: Pick<WriteWatch, 'obstacle'>;
 }
 
 export interface SourceStatement {
@@ -105,7 +113,39 @@ async function define(
       if (!scope.hasSchema(ddl.schema)) await parts.claimSchema(ddl.schema);
       progress.update({ pending: { ...transaction, fingerprint } });
       await rows.commit();
+      await checkRemovable(ddl, parts);
     },
   });
   rows.forgetDefinitions();
+}
+
+/** The statement is pending by now, so it counts as applied when the operator has run it. */
+async function checkRemovable(ddl: FollowedDdl, { watch, reader }: ApplierParts): Promise<void> {
+  for (const object of removedBy(ddl)) {
+    // DDL would wait for a transaction that is still writing, and then remove its rows.
+    if (object.kind === 'table')
+      await reader
+        .change([`LOCK TABLES ${tableSql(object)} READ`, 'UNLOCK TABLES'])
+        .catch(unlessRefused);
+    const obstacle = await watch.obstacle(object, reader.run);
+    if (obstacle === null) continue;
+    const reason = `the source has run ${ddl.sql.word(0).toUpperCase()} on ${ddl.what}, and ${obstacle.why}`;
+    const isSchema = object.kind === 'schema';
+    if (isSchema && (await isEmpty(object.schema, reader))) continue;
+    const step = isSchema ? 'drop all objects of that schema' : 'run that statement';
+    throw new FollowStop(
+      reason,
+      `Save what you need, and ${step} in the cluster yourself`,
+      'resume',
+    );
+  }
+}
+
+async function isEmpty(schema: string, reader: AttemptSession): Promise<boolean> {
+  const lists = await Array.fromAsync(schemaObjectsSql(literal(schema)), (sql) => reader.run(sql));
+  return lists.flat().length === 0;
+}
+
+function unlessRefused(thrown: unknown): void {
+  if (!(thrown instanceof MySqlServerError)) throw thrown;
 }

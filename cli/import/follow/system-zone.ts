@@ -44,7 +44,7 @@ export async function findSystemZones(
   server: OldServer,
   cluster: Cluster,
 ): Promise<readonly string[]> {
-  const rows = await weeklyOffsets(server, "'SYSTEM'");
+  const rows = await weeklyOffsets((sql) => server.query(sql), "'SYSTEM'");
   const fixed = fixedOffset(rows);
   if (fixed !== null) return [fixed];
   const offsets = rows.map(({ shift }) => String(shift));
@@ -65,11 +65,21 @@ export async function findSystemZones(
 
 /** The offset of the server's default zone, such as `+09:00`; null if it has had several. */
 export async function findFixedOffset(server: OldServer): Promise<string | null> {
-  return fixedOffset(await weeklyOffsets(server, '@@GLOBAL.time_zone'));
+  return fixedOffset(await weeklyOffsets((sql) => server.query(sql), '@@GLOBAL.time_zone'));
 }
 
-function weeklyOffsets(server: OldServer, zone: string): ReturnType<RunSql> {
-  return server.query(`SELECT utc, ${offsetSql('utc', zone)} AS shift FROM
+/** Whether the default zones of both sides have had the same offsets. */
+export async function hasSameZone(server: OldServer, cluster: Cluster): Promise<boolean> {
+  const [theirs, ours] = await Array.fromAsync(
+    [(sql: string) => server.query(sql), cluster.run],
+    async (run) =>
+      (await weeklyOffsets(run, '@@GLOBAL.time_zone')).map(({ shift }) => String(shift)).join(),
+  );
+  return theirs === ours;
+}
+
+function weeklyOffsets(run: RunSql, zone: string): ReturnType<RunSql> {
+  return run(`SELECT utc, ${offsetSql('utc', zone)} AS shift FROM
     (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc
      FROM ${digits} a, ${digits} b ORDER BY utc LIMIT ${weeks}) moments ORDER BY utc DESC`);
 }

@@ -68,11 +68,12 @@ export async function beginAdoptedMove(
   const run: RunSql = (sql) => session.run(sql);
   // A directory does not tell the zone of its host.
   await moveSystemEvents(run, await findSystemZone(server, { run }));
-  const { uuid, schemas, accounts, unlockedAccounts, accountDigests } = adopted;
+  const { uuid, schemas, accounts, unlockedAccounts, accountDigests, passwordDigests } = adopted;
   const clusterFence = { ...move.details.clusterFence, accounts: unlockedAccounts };
   const details = {
     ...move.details,
     accountDigests,
+    passwordDigests,
     imported: { schemas, accounts },
     clusterFence,
   };

@@ -1,6 +1,7 @@
 import { addressText } from '../../../base/host.ts';
 import type { MovedSchemas } from '../../../mysql-bridge/consumers/way-back.ts';
 import { protectionText } from '../../../mysql-bridge/server/client/ssl-mode.ts';
+import type { ImportTarget } from '../cluster-connection.ts';
 import type { SnapshotComparison } from '../compare/compare-snapshots.ts';
 import { cutOver } from '../core/cutover-steps.ts';
 import { cutoverRefused, ImportError } from '../errors.ts';
@@ -8,6 +9,7 @@ import { AttemptSession } from '../follow/attempt-session.ts';
 import { checkLoggedFully } from '../follow/check-source.ts';
 import { startOverHint } from '../follow/interruptions.ts';
 import { OldServer } from '../old-server.ts';
+import { accountsFingerprint } from '../read-accounts.ts';
 import { ImportReport } from '../report.ts';
 import { printSettingDifferences } from '../source-settings.ts';
 import { readLoginRules } from '../target.ts';
@@ -15,19 +17,26 @@ import { upgradeLines } from '../upgrade-risks.ts';
 import { listSchemas } from './cluster-fence.ts';
 import { raiseCounters } from './counters.ts';
 import { cutoverActions } from './cutover-actions.ts';
-import { type CutoverOutlook, printOutlook, readOutlook } from './cutover-outlook.ts';
+import { type CutoverOutlook, checkChoices, printOutlook, readOutlook } from './cutover-outlook.ts';
 import { type CutoverChoices, CutoverRequest } from './cutover-request.ts';
 import { listEvents } from './events.ts';
 import type { FinishedComparison, Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
 import type { MoveDetails } from './move-record.ts';
 import { readNetTimeout } from './net-timeout.ts';
-import { readPresentAccounts } from './present-accounts.ts';
+import { type PresentAccounts, readPresentAccounts } from './present-accounts.ts';
 import { acceptRepairs } from './repairs.ts';
 import { readSourceDialect } from './source-dialect.ts';
 import { planSourceFence } from './source-fence.ts';
 import { executedGtids, type RunSql, readValue } from './sql.ts';
 import { runSteps, until } from './step-runner.ts';
+import {
+  checkSettingsUnchanged,
+  type PlannedSettings,
+  planSettings,
+  takeSettings,
+} from './take-settings.ts';
+import { updateAccounts } from './update-accounts.ts';
 
 const passesMax = 5;
 
@@ -54,7 +63,10 @@ export async function carryOutCutover(
   const outlook = await readOutlook(server, following.options.ports, follower.schemas);
   checkChoices(outlook, choices);
   await following.noteSource(outlook.source);
-  const details = await planDetails(following, { server, outlook, choices }, report);
+  const accounts = await readPresentAccounts(following, server, choices.excusedAccounts);
+  const planned = await planDetails(following, { server, outlook, choices, accounts }, report);
+  const settings = await planSettings(server, following.options, choices.ignoredSettings ?? []);
+  report.field('Takes', ...settings.statements);
   const dialect = choices.wantsWayBack ? await readSourceDialect(server, cluster) : undefined;
   await getReady(following, { server, writers }, choices);
   checkComplete(following, report);
@@ -68,6 +80,11 @@ export async function carryOutCutover(
   if (!(await request.isAwaited()))
     throw cutoverRefused('the command was interrupted before writes were stopped');
 
+  const switched = await updateAccounts(following, server, accounts);
+  await takeSettings(settings, cluster);
+  await getReady(following, { server, writers }, choices);
+  const imported = { ...following.move.details.imported, schemas: follower.schemas };
+  const details = { ...planned, imported, switched };
   const applyUntil = following.applyUntil.bind(following);
   const actions = cutoverActions({
     wayBackSsl: choices.wayBackSsl,
@@ -77,6 +94,7 @@ export async function carryOutCutover(
     outlook,
     follower,
     writers,
+    checkUnchanged: (source) => checkUnchanged(accounts, settings, source),
     clock,
     applyUntil,
   });
@@ -93,15 +111,31 @@ export async function carryOutCutover(
       'CUTOVER_UNDONE',
       `${failure}. The cutover was undone, and the cluster follows the source as before`,
     );
-  print(
-    `Writes were paused for ${(pausedMs / 1000).toFixed(1)} s. Applications can connect to ${addressText(target.host, target.port)} now.`,
-  );
-  print(
-    `${details.wayBack === null ? '' : 'To return to the source, run binraft cutover --back. '}To end the move, run binraft cutover --finish.`,
-  );
+  for (const line of closingLines(target, pausedMs, details)) print(line);
   const later =
     'the rows were counted and compared before the cutover, and later changes were applied';
   return { ...data, evidence: [...data.evidence, later] };
+}
+
+function closingLines(
+  { host, port }: ImportTarget,
+  pausedMs: number,
+  { wayBack }: Pick<MoveDetails, 'wayBack'>,
+): readonly string[] {
+  return [
+    `Writes were paused for ${(pausedMs / 1000).toFixed(1)} s. Applications can connect to ${addressText(host, port)} now.`,
+    `${wayBack === null ? '' : 'To return to the source, run binraft cutover --back. '}To end the move, run binraft cutover --finish.`,
+  ];
+}
+
+async function checkUnchanged(
+  { fingerprint }: PresentAccounts,
+  settings: PlannedSettings,
+  source: RunSql,
+): Promise<void> {
+  if (fingerprint !== null && fingerprint !== (await accountsFingerprint(source)))
+    throw new Error('an account has just been changed at the source; try again');
+  await checkSettingsUnchanged(settings, source);
 }
 
 /** Does beforehand what would make the pause longer. */
@@ -167,18 +201,6 @@ function checkComplete({ options }: Following, report: ImportReport): void {
   );
 }
 
-function checkChoices({ noFence, noWayBack }: CutoverOutlook, choices: CutoverChoices): void {
-  const needs = [
-    ...(noFence !== null && !choices.isSourceStopped
-      ? ['the source cannot be fenced, so stop its writers and add --source-is-stopped']
-      : []),
-    ...(noWayBack !== null && choices.wantsWayBack
-      ? [`there is no way back, because ${noWayBack}; add --no-way-back to cut over without one`]
-      : []),
-  ];
-  if (needs.length > 0) throw cutoverRefused(needs.join('. Also, '));
-}
-
 async function compare(
   following: Following,
   request: CutoverRequest,
@@ -209,21 +231,16 @@ async function planDetails(
     server,
     outlook,
     choices,
+    accounts: { toUnlock, findings },
   }: {
     readonly server: OldServer;
     readonly outlook: CutoverOutlook;
     readonly choices: CutoverChoices;
+    readonly accounts: PresentAccounts;
   },
   report: ImportReport,
-): Promise<
-  Pick<MoveDetails, 'imported' | 'clusterFence' | 'sourceFence' | 'wayBack' | 'netTimeout'>
-> {
+): Promise<Pick<MoveDetails, 'clusterFence' | 'sourceFence' | 'wayBack' | 'netTimeout'>> {
   const { follower } = following.options;
-  const { imported, toUnlock, findings } = await readPresentAccounts(
-    following,
-    server,
-    choices.excusedAccounts,
-  );
   const skipped = Object.entries(follower.skipped).map(([rule, count]) => `${rule} ${count}`);
   if (skipped.length > 0) report.field('Skipped', skipped.join(', '));
   const source: RunSql = (sql) => server.query(sql);
@@ -237,11 +254,10 @@ async function planDetails(
   report.findings(findings, 'Cannot log in');
   if (notes.length < findings.length && choices.ignoresAccounts !== true)
     throw cutoverRefused(
-      'these clients have sessions at the source, and could not log in to the cluster. Correct that, or name those that need no login with --ignore-accounts USER,USER',
+      'what is listed above uses the source, and could not log in to the cluster or run there. Correct that, or name those that need no login with --ignore-accounts USER,USER',
     );
   const events = await listEvents(source, follower.schemas, 'ENABLED');
   return {
-    imported: { accounts: imported, schemas: follower.schemas },
     clusterFence: { accounts: toUnlock, events, schemas: [] },
     sourceFence: outlook.noFence === null ? planSourceFence(outlook.source) : null,
     wayBack: choices.wantsWayBack ? await movedSchemas(following) : null,

@@ -13,7 +13,7 @@ import type { OtherWriters } from './other-writers.ts';
 import type { MoveActions } from './recorded-actions.ts';
 import { checkFenced, fenceSource } from './source-fence.ts';
 import { checkReplicaIsCurrent } from './source-state.ts';
-import { executedGtids } from './sql.ts';
+import { executedGtids, type RunSql } from './sql.ts';
 import { prepareWayBack, startWayBack, type WayBackSsl } from './way-back-channel.ts';
 
 export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack' | 'netTimeout'> {
@@ -23,6 +23,8 @@ export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack
   readonly dialect?: WayBack['dialect'];
   readonly follower: Follower;
   readonly writers: Pick<OtherWriters, 'check'>;
+  /** Rejects if the source's accounts or settings are not those that the cluster has got. */
+  readonly checkUnchanged: (source: RunSql) => Promise<void>;
   readonly clock: Clock;
   /** Applies the source's binlog up to this position, or rejects. */
   readonly applyUntil: (end: SourcePosition, signal: AbortSignal) => Promise<void>;
@@ -49,6 +51,7 @@ export function cutoverActions(parts: CutoverParts): MoveActions {
       await parts.applyUntil(end, signal);
     },
     'raise-counters': ({ source, cluster }) => raiseCounters(source, cluster, follower.schemas),
+    'check-accounts': ({ source }) => parts.checkUnchanged(source),
     'check-other-writers': async ({ cluster }, signal) => {
       clusterGtids = await executedGtids(cluster);
       await parts.writers.check(clusterGtids, signal);

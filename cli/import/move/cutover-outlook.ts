@@ -3,8 +3,10 @@ import { reachedOf } from '../../../node/cluster/status/node-status.ts';
 import type { FoundPorts } from '../../changes/find-ports.ts';
 import { isThisMachine } from '../../client/administrator.ts';
 import { fenceObstacle, type SourceState, wayBackObstacle } from '../core/cutover-checks.ts';
+import { cutoverRefused } from '../errors.ts';
 import type { OldServer } from '../old-server.ts';
 import type { ImportReport } from '../report.ts';
+import type { CutoverChoices } from './cutover-request.ts';
 import { readSourceState } from './source-state.ts';
 import { literal } from './sql.ts';
 
@@ -14,6 +16,8 @@ export interface CutoverOutlook {
   /** The reasons why they will not; null if they will. */
   readonly noFence: string | null;
   readonly noWayBack: string | null;
+  /** The source and all nodes are on this machine, so the way back crosses no network. */
+  readonly isWayBackLocal: boolean;
   /** The nodes of version 0.3.0, whose way back translates neither time zones nor definers. */
   readonly olderNodes: readonly string[];
   /** The nodes' binlog ports, at the addresses that other machines use. */
@@ -55,7 +59,33 @@ export async function readOutlook(
   const olderNodes = nodes
     .filter((one) => one.sharedOptions && !one.loginSettings)
     .map(({ node }) => node);
-  return { source, noFence: fenceObstacle(source), noWayBack, olderNodes, binlogPorts };
+  const areLocal = await Array.fromAsync(binlogPorts, (port) => isThisMachine(port.host));
+  const isWayBackLocal = !(isRemote || areLocal.includes(false));
+  const noFence = fenceObstacle(source);
+  return { source, noFence, noWayBack, isWayBackLocal, olderNodes, binlogPorts };
+}
+
+/** Rejects unless the command line accepts what cannot be done. */
+export function checkChoices(
+  {
+    noFence,
+    noWayBack,
+    isWayBackLocal,
+  }: Pick<CutoverOutlook, 'noFence' | 'noWayBack' | 'isWayBackLocal'>,
+  choices: Pick<CutoverChoices, 'isSourceStopped' | 'wantsWayBack' | 'wayBackSsl'>,
+): void {
+  const needs: string[] = [];
+  if (noFence !== null && !choices.isSourceStopped)
+    needs.push('the source cannot be fenced, so stop its writers and add --source-is-stopped');
+  if (choices.wantsWayBack && noWayBack !== null)
+    needs.push(
+      `there is no way back, because ${noWayBack}; add --no-way-back to cut over without one`,
+    );
+  else if (choices.wantsWayBack && !isWayBackLocal && choices.wayBackSsl === undefined)
+    needs.push(
+      "the source would send a password to nodes that it cannot verify. Copy the cluster's ca.pem to its host and add --way-back-ssl-ca PATH, or add --way-back-ssl-mode=REQUIRED if you trust the network",
+    );
+  if (needs.length > 0) throw cutoverRefused(needs.join('. Also, '));
 }
 
 export function printOutlook(

@@ -24,6 +24,8 @@ export interface CutoverChoices {
   readonly ignoresAccounts?: boolean;
   /** The same for these users or accounts only. An import of version 0.4.0 still refuses. */
   readonly excusedAccounts?: readonly string[];
+  /** These settings may differ, although they change results. */
+  readonly ignoredSettings?: readonly string[];
 }
 
 interface Answer {

@@ -16,6 +16,8 @@ export interface FollowingOptions extends LiveComparisonOptions {
   readonly terminal: Terminal;
   /** The user accepts that some objects are not imported. */
   readonly isForced: boolean;
+  /** Is awaited before accounts are created, so that an import that starts over drops them. */
+  readonly claimAccounts: (names: readonly string[]) => Promise<void>;
 }
 
 export type FinishedComparison = Extract<ComparisonState, { kind: 'done' }>;

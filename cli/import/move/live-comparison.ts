@@ -9,6 +9,7 @@ import type { Follower } from '../follow/follower.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import type { ImportReport } from '../report.ts';
 import { openClusterSnapshot, openSourceSnapshot } from '../snapshot/open-snapshot.ts';
+import type { WriteWatch } from '../watch/write-watch.ts';
 import { OtherWriters } from './other-writers.ts';
 import { executedGtids, type RunSql } from './sql.ts';
 
@@ -23,6 +24,7 @@ export interface LiveComparisonOptions {
   readonly uncompared: () => ReadonlySet<string>;
   readonly follower: Follower;
   readonly isLowerCase: boolean;
+  readonly watch: Pick<WriteWatch, 'accept'>;
   readonly clock: Clock;
 }
 
@@ -133,6 +135,9 @@ export class LiveComparison implements Disposable {
             ],
           };
     this.#data = data;
+    const { watch, follower, uncompared } = this.#options;
+    if (data.undecided.length + data.differences.length + uncompared().size === 0)
+      watch.accept(follower.schemas, writers.after);
     const reason = `${data.undecided.join(', ')} was altered meanwhile`;
     this.#state =
       data.undecided.length === 0

@@ -3,6 +3,8 @@ import { type MovePhase, moveSchema } from '../../../mysql-bridge/formats/protoc
 import { isMovePhase } from '../../../node/cluster/status/move-status.ts';
 import { ImportError } from '../errors.ts';
 import type { OldServerAddress } from '../old-server.ts';
+import type { AccountDigests, CarriedAccount } from './account-updates.ts';
+import type { SwitchedAccount } from './account-withdrawals.ts';
 import type { ClusterFence } from './cluster-fence.ts';
 import type { NetTimeout } from './net-timeout.ts';
 import type { SourceFence } from './source-fence.ts';
@@ -10,14 +12,17 @@ import { literal, type RunSql, readValue } from './sql.ts';
 
 // The state of a move is kept in the cluster, so that a command on any host can continue it.
 
-export interface MoveDetails {
+/** The digests are of the source's accounts, as they were when the cluster last got them. */
+export interface MoveDetails extends AccountDigests {
   /** An import of version 0.3.0 records no `ssl`. */
   readonly address: Omit<OldServerAddress, 'password' | 'sslIdentity'>;
   readonly uuid: string;
   /** The schemas that the command line names; empty for a whole server. */
   readonly named: readonly string[];
-  /** A digest of each account of the source at the time of the copy. */
-  readonly accountDigests: Readonly<Record<string, string>>;
+  /** The imported accounts that RENAME USER has changed in the cluster. */
+  readonly renamed?: readonly CarriedAccount[];
+  /** The imported accounts at the cutover. */
+  readonly switched?: readonly SwitchedAccount[];
   /** What a repeated import may remove, until it is handed over to applications. */
   readonly imported: { readonly schemas: readonly string[]; readonly accounts: readonly string[] };
   readonly clusterFence: ClusterFence;

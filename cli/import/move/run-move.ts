@@ -15,11 +15,13 @@ import type { AdoptedCopy } from '../import-record.ts';
 import { loadDump } from '../load.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import { uncomparedObjects } from '../verify.ts';
+import { checkLeftovers } from '../watch/leftovers.ts';
+import { digestsOf } from './account-updates.ts';
 import { beginAdoptedMove, checkNotAdopted } from './adopted-copy.ts';
 import { setAccounts } from './cluster-fence.ts';
 import { FollowLoop, reportEveryMs } from './follow-loop.ts';
 import { Following } from './following.ts';
-import { accountDigests, unlockedAccounts, withLockedAccounts } from './move-accounts.ts';
+import { unlockedAccounts, withLockedAccounts } from './move-accounts.ts';
 import { type MoveRecord, readMove, reportLag, writeMove } from './move-record.ts';
 import { readSourceState } from './source-state.ts';
 import { oneAtATime, type RunSql, readValue } from './sql.ts';
@@ -74,7 +76,7 @@ export async function runMove(
   readonly schemas: readonly string[];
   readonly evidence: readonly string[];
 }> {
-  const { session, record, target, choices, terminal, clock } = context;
+  const { session, record, target, choices, terminal, clock, watch } = context;
   const { address } = server;
   const cluster = oneAtATime((sql) => session.run(sql));
   const fresh = await newMove(plan, context, server);
@@ -99,13 +101,18 @@ export async function runMove(
     ...{ address, target, missing, clock, terminal },
     plannerOptions: plan.plannerOptions,
     schemas: details.imported.schemas,
-    claimSchema: (name) => record.claimSchema(name),
+    claimSchema: async (name) => {
+      await watch.add(name, cluster);
+      await record.claimSchema(name);
+    },
+    watch,
   });
   using following = new Following(
     {
-      ...{ address, target, cluster, follower, clock, terminal },
+      ...{ address, target, cluster, follower, clock, terminal, watch },
       named: choices.schemas,
       isForced: choices.isForced,
+      claimAccounts: (names) => record.addAccounts(names),
       ports,
       isLowerCase: (await readValue(cluster, 'SELECT @@lower_case_table_names')) !== '0',
       uncompared: () => uncomparedObjects(plan, follower.findings),
@@ -129,7 +136,7 @@ async function newMove(
     address: { user, host, port, ssl },
     uuid,
     named: choices.schemas,
-    accountDigests: accountDigests(source.accounts),
+    ...digestsOf(source.accounts),
     imported: { schemas: plan.schemas.map(({ name }) => name), accounts: plan.accounts },
     clusterFence: {
       accounts: unlockedAccounts(source.accounts).filter((name) => plan.accounts.includes(name)),
@@ -165,6 +172,11 @@ async function copy(
 ): Promise<readonly ImportFinding[]> {
   const { session, record, target, clock, choices } = context;
   checkNotAdopted(plan, context);
+  await checkLeftovers(
+    plan.schemas.filter(({ hasLeftovers }) => hasLeftovers),
+    context,
+    'resume',
+  );
   using reporter = new ClusterSession(target, clock);
   const run: RunSql = (sql) => reporter.run(sql);
   await writeMove(run, move);

@@ -45,6 +45,7 @@ const actionTexts: Readonly<Record<MoveAction, string>> = {
   'catch-up': 'applying the last changes',
   'raise-counters': 'raising AUTO_INCREMENT counters',
   'check-other-writers': 'checking for other writers in the cluster',
+  'check-accounts': 'checking that no account or setting has changed',
   'start-way-back': 'starting the way back',
   'confirm-fence': 'checking that the source has taken no more writes',
   'open-cluster': 'opening the cluster for writes',

@@ -2,11 +2,6 @@ import { expect, test } from 'vitest';
 import { grantablePrivileges, planAccounts } from '../../../cli/import/core/accounts.ts';
 import { findingLines } from '../../../cli/import/core/findings.ts';
 import { hostFindings } from '../../../cli/import/login-obstacles.ts';
-import {
-  accountDigests,
-  reviewAccounts,
-  unlockedAccounts,
-} from '../../../cli/import/move/move-accounts.ts';
 
 const cluster = {
   existing: new Set(['app@%']),
@@ -94,20 +89,11 @@ test('accounts whose host lets nobody in are named before they come', () => {
   expect(found.map(({ what }) => what)).toEqual(['c@192.168.1.7']);
 });
 
-test('the cutover unlocks an account whose password cannot be read, and names it until it has one', () => {
+test('the cutover unlocks an account whose password cannot be read, which is expired until it has one', () => {
   const definition =
     "CREATE USER 'u'@'%' IDENTIFIED WITH 'mysql_native_password' AS '*AB' REQUIRE NONE ACCOUNT UNLOCK";
   const source = [{ name: 'u@%', definition, grants: [] }];
   const { steps, findings } = planAccounts(source, { ...cluster, isFollowing: true });
   expect(steps[0]?.sql).toMatch(/PASSWORD EXPIRE ACCOUNT LOCK$/);
   expect(findings[0]?.why).not.toContain('ACCOUNT UNLOCK');
-  const details = {
-    accountDigests: accountDigests(source),
-    clusterFence: { accounts: unlockedAccounts(source), events: [], schemas: [] },
-  };
-  expect(reviewAccounts(details, { source, expiredInCluster: ['u@%'] })).toMatchObject({
-    toUnlock: ['u@%'],
-    notes: [{ what: 'u@%', why: expect.stringContaining('IDENTIFIED BY') }],
-  });
-  expect(reviewAccounts(details, { source, expiredInCluster: [] }).notes).toEqual([]);
 });

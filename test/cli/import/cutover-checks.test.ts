@@ -4,6 +4,7 @@ import {
   type SourceState,
   wayBackObstacle,
 } from '../../../cli/import/core/cutover-checks.ts';
+import { checkChoices } from '../../../cli/import/move/cutover-outlook.ts';
 
 const source: SourceState = {
   uuid: '',
@@ -55,4 +56,13 @@ test('a node of an earlier release rules out the way back', () => {
 
 test('a table without transactions rules out the way back', () => {
   expect(wayBackObstacle(source, nodes, ['shop.log'])).toContain('shop.log must be converted');
+});
+
+test('a way back to other hosts does not send its password unverified by default', () => {
+  const outlook = { noFence: null, noWayBack: null, isWayBackLocal: false };
+  const usual = { isSourceStopped: false, wantsWayBack: true };
+  expect(() => checkChoices(outlook, usual)).toThrow('--way-back-ssl-ca');
+  checkChoices({ ...outlook, isWayBackLocal: true }, usual);
+  checkChoices(outlook, { ...usual, wantsWayBack: false });
+  checkChoices(outlook, { ...usual, wayBackSsl: { mode: 'REQUIRED' } });
 });

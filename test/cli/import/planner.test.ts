@@ -239,13 +239,19 @@ test('FLOAT values that a dump rounds are named', () => {
   expect(notes).toEqual([expect.stringMatching(/^table s\.a: .*six digits/)]);
 });
 
-test('tables whose characters the character set of a dump lacks are named', () => {
+test('a question mark is refused where the character set of a dump may have lacked a character', () => {
   const tables = `/*!40101 SET character_set_client = utf8 */;
-    CREATE TABLE a (v TEXT) CHARSET=utf8mb4; CREATE TABLE b (v TEXT) CHARSET=latin1;`;
-  const notesOf = (names: string): readonly string[] =>
-    planned(`-- MySQL dump 10.13\nSET NAMES ${names};${tables}`, { only: ['s'] }).notes;
-  expect(notesOf('utf8')).toEqual([expect.stringMatching(/^table s\.a: the dump is in utf8,/)]);
-  expect(notesOf('utf8mb4')).toEqual([]);
+    CREATE TABLE a (v TEXT) CHARSET=utf8mb4; CREATE TABLE b (v TEXT) CHARSET=latin1;
+    CREATE TABLE c (v TEXT) CHARSET=utf8mb4;
+    INSERT INTO a VALUES ('?'); INSERT INTO b VALUES ('?'); INSERT INTO c VALUES ('!');`;
+  const missingOf = (names: string): readonly string[] =>
+    planned(`-- MySQL dump 10.13\nSET NAMES ${names};${tables}\n-- Dump completed\n`, {
+      only: ['s'],
+    }).missing;
+  expect(missingOf('utf8')).toEqual([
+    expect.stringMatching(/^table s\.a: the dump is in utf8,.*--accept-question-marks$/),
+  ]);
+  expect(missingOf('utf8mb4')).toEqual([]);
 });
 
 test.each([
