@@ -222,7 +222,7 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   import: [
     ['import schema.sql data.sql.gz shop', 'Run two files in the schema shop'],
     [
-      'import root@10.0.0.9:3306 --follow --until-cutover',
+      'import root@10.0.0.9:3306 --follow',
       'Copy a running server, and follow it until the cutover',
     ],
   ],
