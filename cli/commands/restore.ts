@@ -7,6 +7,7 @@ import { openStore, type StoreArguments } from '../client/open-store.ts';
 import type { WantedRestorePoint } from '../restore/find-restore-point.ts';
 import type { RestoreShell } from '../restore/restoration.ts';
 import type { RestoreUse } from '../restore/run-restore.ts';
+import { confirmAtTerminal } from '../shell/standard-streams.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
 import { type AskingArguments, askedAddress, withAdminOptions } from './options/admin-options.ts';
 import type { MySqlOptionArguments, ServerArguments } from './options/backup-arguments.ts';
@@ -37,6 +38,7 @@ interface RestoreArguments
   readonly before?: string;
   readonly dryRun: boolean;
   readonly copyBack?: readonly TableName[];
+  readonly yes: boolean;
   readonly exit: boolean;
   readonly cluster: boolean;
 }
@@ -80,6 +82,7 @@ export function addRestore(
         .argParser(addTable)
         .conflicts('cluster'),
     )
+    .option('--yes', 'let --copy-back undo later writes without asking', false)
     .option('--exit', 'exit after the restore instead of serving the data', false)
     .option('--cluster', 'restore as the first node of a new cluster', false);
   withAdminOptions(withMySqlOptions(withServer(withDecisions(command)))).action(
@@ -120,7 +123,17 @@ async function useOf(options: RestoreArguments, command: Command): Promise<Resto
     user: options.user,
     passwordFile,
   });
-  return { kind: 'copy-back', into, tables: options.copyBack, target };
+  const ask = (question: string): Promise<boolean> => confirmAtTerminal(question, false);
+  const consent = options.yes ? 'given' : ask;
+  const { laterLogOf } = await import('../backup/later-log.ts');
+  return {
+    kind: 'copy-back',
+    into,
+    tables: options.copyBack,
+    target,
+    consent,
+    laterLog: (plan, shell) => laterLogOf(plan, target.admins ?? [], shell),
+  };
 }
 
 function restorePointOf({

@@ -1,229 +1,144 @@
-import type { RowDataPacket } from 'mysql2/promise';
-import { utf8 } from '../../base/bytes.ts';
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import { counted } from '../../base/counted.ts';
-import { messageOf } from '../../base/errors.ts';
-import { addressText } from '../../base/host.ts';
-import { quoteName } from '../../base/quote-name.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
 import { visibleLine } from '../../base/visible-text.ts';
-import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
-import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
-import { swapSuffix } from '../../mysql-bridge/consumers/way-back.ts';
-import { copySettingsSql } from '../../mysql-bridge/formats/rows/exact-values.ts';
-import { refusalText } from '../../mysql-bridge/formats/schema/refused-form.ts';
-import { isTableSql, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
-import { textOf } from '../../mysql-bridge/server/control/server-facts.ts';
-import { SchemaReview } from '../../mysql-bridge/server/schema/schema-review.ts';
+import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
+import { nameOf, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { BackupError } from '../../node/backup/errors.ts';
-import { connectToSqlPort } from '../client/sql-tls.ts';
-import { readWayBack } from '../import/move/way-back-channel.ts';
 import type { Terminal } from '../text/terminal.ts';
-import { insertsOf, type RowSource } from './copy-rows.ts';
-import type { SwapStatements, TableSwap } from './table-swap.ts';
-import { copyDefinition, definitionOf, swapStatements } from './table-swap.ts';
+import { type CopyBackRequest, SwapAttempt } from './swap-attempt.ts';
+import { hasJournal, removeJournal, type SettledSwap, settleSwap } from './swap-journal.ts';
+import { awaitTurn, type SwapSession } from './swap-session.ts';
 
-/** A read-write port of the cluster, and an administrator. */
-export interface CopyBackTarget {
-  readonly host: string;
-  readonly port: number;
-  readonly user: string;
-  readonly password: string;
-  /** PEM: the authority that must have signed the node's certificate; null accepts any. */
-  readonly authority: string | null;
-}
-
-interface CopyBackShell {
+export interface CopyBackShell {
   readonly terminal: Terminal;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** Opens a new session on the cluster's primary. */
+  connect(): Promise<SwapSession>;
 }
 
-/** How long the swap waits for transactions that use the table. Other sessions queue meanwhile. */
-const lockSeconds = 10;
+/** Long enough for a failover. */
+const settleMsMax = 60_000;
+const settlePauseMs = 1000;
 
 /**
- * Copies a table of a restored server into a schema of its own in the cluster, compares the two,
- * and only then swaps the copy with the live table. Rejects with RESTORE_REFUSED while the live
- * table is unchanged, and with RESTORE_INCOMPLETE once the swap has begun.
+ * Finishes or undoes the swap that an earlier run has left, and returns it. Rejects with
+ * RESTORE_INCOMPLETE if it remains unfinished.
  */
-export async function copyBack(
-  live: TableName,
-  { restored, target }: { readonly restored: RowSource; readonly target: CopyBackTarget },
-  shell: CopyBackShell,
-): Promise<void> {
-  const shown = `${live.schema}.${live.name}`;
-  if ((await statusOf(restored.ask, live)) === null)
-    throw new BackupError('RESTORE_REFUSED', `there is no table ${shown} at this restore point`);
-  await using session = await connect(target);
-  const cluster = session.ask;
-  const wayBack = await readWayBack(cluster).catch(() => null);
-  const time = new Date(shell.clock.wallMs()).toISOString().replaceAll(/\D/g, '');
-  const stamp = wayBack === null ? time : time + swapSuffix(live.schema, wayBack.schemas);
-  const copy = { schema: `restoring_${stamp}`, name: live.name };
-  const dropCopy = `DROP DATABASE IF EXISTS ${quoteName(copy.schema)}`;
-  const isThere = (await statusOf(cluster, live)) !== null;
-  const kept = isThere ? { schema: `replaced_${stamp}`, name: live.name } : null;
-  const swap = { live, copy, kept };
-  let statements: SwapStatements;
+export async function settleEarlierSwap(shell: CopyBackShell): Promise<SettledSwap | null> {
+  using session = await shell.connect();
+  if (!(await hasJournal(session.ask))) return null;
+  await awaitTurn(session.ask, shell.terminal, shell.signal);
+  return await settleEarlier(session.ask, shell.terminal);
+}
+
+/** Whether that swap has done what is asked for now. */
+export function hasRestored(
+  settled: SettledSwap | null,
+  tables: readonly TableName[],
+  point: string,
+): boolean {
+  if (settled?.outcome !== 'finished' || settled.plan.point !== point) return false;
+  const swapped = settled.plan.swaps.map(({ live }) => live);
+  return isDeepStrictEqual(swapped, tables);
+}
+
+/**
+ * Copies tables of a restored server into the cluster, compares them, and only then swaps all of
+ * them with the live tables. Rejects with RESTORE_REFUSED if the live tables are unchanged, and
+ * otherwise with RESTORE_INCOMPLETE.
+ */
+export async function copyBack(request: CopyBackRequest, shell: CopyBackShell): Promise<void> {
+  const { terminal, signal } = shell;
+  using session = await shell.connect();
+  await awaitTurn(session.ask, terminal, signal);
+  await settleEarlier(session.ask, terminal);
+  const attempt = new SwapAttempt(request, session.ask, shell);
+  let settled: SettledSwap | null = null;
+  let failure: unknown;
   try {
-    await fillCopy(swap, { restored, cluster }, shell);
-    await verifyCopy(swap, { restored: restored.ask, cluster }, shell.terminal);
-    shell.signal.throwIfAborted();
-    statements = await lockForSwap(swap, { restored: restored.ask, cluster });
-  } catch (cause) {
-    const left = await cluster('UNLOCK TABLES')
-      .then(() => cluster(dropCopy))
-      .then(
-        () => '',
-        () => ` Remove the unfinished copy with ${dropCopy}.`,
-      );
-    const message = `${shown} was not copied back, and is unchanged: ${messageOf(cause)}.${left}`;
-    throw new BackupError('RESTORE_REFUSED', message, cause);
-  }
-  await runSwap([...statements.changes, 'UNLOCK TABLES', dropCopy], cluster);
-  const { triggerCount } = statements;
-  const triggers = triggerCount === 0 ? '' : `, with ${counted(triggerCount, 'trigger')}`;
-  shell.terminal.line(`${visibleLine(shown)} is restored in the cluster${triggers}.`);
-  if (kept !== null)
-    shell.terminal.line(
-      visibleLine(`The table that it replaced is kept as ${kept.schema}.${kept.name}.`),
-    );
-}
-
-async function fillCopy(
-  swap: TableSwap,
-  { restored, cluster }: { readonly restored: RowSource; readonly cluster: SqlAsk },
-  { terminal, signal }: CopyBackShell,
-): Promise<void> {
-  const { live, copy } = swap;
-  await restored.ask(copySettingsSql);
-  // An invisible primary key is copied like any other column. Older servers have no such keys.
-  for (const ask of [restored.ask, cluster])
-    await ask('/*!80030 SET SESSION show_gipk_in_create_table_and_information_schema = ON */');
-  await cluster(`CREATE DATABASE ${quoteName(copy.schema)}`);
-  await cluster(copyDefinition(await definitionOf(restored.ask, live), swap));
-  const estimate = Number(textOf((await statusOf(restored.ask, live)) ?? {}, 'row_count'));
-  let copied = 0;
-  for await (const { sql, rows } of insertsOf(restored, live, copy)) {
-    signal.throwIfAborted();
-    await cluster(sql);
-    copied += rows;
-    terminal.progress(`copying ${live.schema}.${live.name}`, copied / Math.max(copied, estimate));
-  }
-}
-
-type Servers = Parameters<typeof swapStatements>[1];
-
-async function verifyCopy(
-  { live, copy }: TableSwap,
-  { restored, cluster }: Servers,
-  terminal: Terminal,
-): Promise<void> {
-  const columns = await readColumns(restored, live);
-  const [source, result] = await Promise.all([
-    checksumTable(restored, live, { columns }),
-    checksumTable(cluster, copy, { columns }),
-  ]);
-  if (source.text !== result.text)
-    throw new Error(
-      `the copy differs from the restored table (checksum ${result.text}, expected ${source.text})`,
-    );
-  terminal.line(
-    `Verified ${counted(source.rows, 'row')}: the checksums of the copy and of the restored table are equal.`,
-  );
-}
-
-/** Creates the schemas that the swap needs, and takes its locks. */
-async function lockForSwap(swap: TableSwap, servers: Servers): Promise<SwapStatements> {
-  const { live, copy, kept } = swap;
-  const { restored, cluster } = servers;
-  const [schema] = await restored(`SHOW CREATE DATABASE IF NOT EXISTS ${quoteName(live.schema)}`);
-  const creation =
-    kept === null ? textOf(schema, 'Create Database') : `CREATE DATABASE ${quoteName(kept.schema)}`;
-  // Ids that were given out after the restore point must not be given out again.
-  const next = textOf((await statusOf(cluster, live)) ?? {}, 'next_id');
-  const own = textOf((await statusOf(cluster, copy)) ?? {}, 'next_id');
-  if (next !== '' && own !== '' && BigInt(next) > BigInt(own))
-    await cluster(
-      `ALTER TABLE ${quoteName(copy.schema)}.${quoteName(copy.name)} AUTO_INCREMENT = ${next}`,
-    );
-  const statements = await swapStatements(swap, servers);
-  await checkForms(statements.changes, live.schema, cluster);
-  await cluster(creation);
-  try {
-    await cluster(statements.lock);
+    await attempt.run();
+    settled = await settleSwap(session.ask);
+    await removeJournal(session.ask, settled);
   } catch (thrown) {
-    if (kept !== null) await cluster(`DROP DATABASE ${quoteName(kept.schema)}`);
-    throw thrown;
+    failure = thrown;
+    // The session may be lost, hold locks, or have the settings of a trigger.
+    session[Symbol.dispose]();
+    settled = await settleAfter(attempt, { failure, settled }, shell);
   }
-  return statements;
+  if (settled?.outcome === 'finished') return report(settled, terminal);
+  const shown = request.tables.map(nameOf).join(', ');
+  const [was, is] = request.tables.length === 1 ? ['was', 'is'] : ['were', 'are'];
+  const message = `${shown} ${was} not copied back, and ${is} unchanged: ${messageOf(failure)}.`;
+  throw new BackupError('RESTORE_REFUSED', visibleLine(message), failure);
 }
 
-/** The swap creates triggers and foreign keys again, and must not be refused halfway. */
-async function checkForms(
-  changes: readonly string[],
-  schema: string,
-  cluster: SqlAsk,
-): Promise<void> {
-  const review = await SchemaReview.open(cluster);
-  for (const sql of changes) {
-    const form = await review.take({ text: utf8(sql), schema });
-    if (form !== null) throw new Error(refusalText(form));
-  }
-  await cluster(`SET lock_wait_timeout = ${lockSeconds}`);
+async function settleEarlier(cluster: SqlAsk, terminal: Terminal): Promise<SettledSwap | null> {
+  if (!(await hasJournal(cluster))) return null;
+  const settled = await settleSwap(cluster).catch((cause: unknown) => {
+    throw codeOf(cause) === 'RESTORE_REFUSED' ? cause : unfinished(cause);
+  });
+  await removeJournal(cluster, settled);
+  if (settled === null) return null;
+  const shown = settled.plan.swaps.map(({ live }) => nameOf(live)).join(', ');
+  terminal.line(visibleLine(`An interrupted copy-back of ${shown} is now ${settled.outcome}.`));
+  if (settled.outcome === 'finished') report(settled, terminal);
+  return settled;
 }
 
-async function runSwap(statements: readonly string[], cluster: SqlAsk): Promise<void> {
-  for (const [at, sql] of statements.entries()) {
+/** Does in a new session what the next run would do. It goes on after Ctrl-C. */
+async function settleAfter(
+  attempt: SwapAttempt,
+  known: { readonly failure: unknown; readonly settled: SettledSwap | null },
+  shell: CopyBackShell,
+): Promise<SettledSwap | null> {
+  let { settled } = known;
+  await persist(shell, async () => {
+    using session = await shell.connect();
+    await awaitTurn(session.ask, shell.terminal);
+    const found = await settleSwap(session.ask);
+    if (isDeepStrictEqual(found?.plan, attempt.plan)) settled = found;
+    await removeJournal(session.ask, found);
+  }).catch((cause: unknown) => {
+    if (attempt.hasBegunSwap) throw unfinished(cause);
+    const message = `no table was changed: ${messageOf(known.failure)}. Run the command again, which also removes the unfinished copy`;
+    throw new BackupError('RESTORE_REFUSED', message, known.failure);
+  });
+  if (settled !== null || !attempt.hasBegunSwap) return settled;
+  const message = `the swap was interrupted (${messageOf(known.failure)}), and another run has finished or undone it: see what that run has printed`;
+  throw new BackupError('RESTORE_INCOMPLETE', message, known.failure);
+}
+
+async function persist({ terminal, clock }: CopyBackShell, work: () => Promise<void>): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + settleMsMax;
+  for (let count = 0; ; count += 1) {
     try {
-      await cluster(sql);
+      return await work();
     } catch (cause) {
-      const left = ['SET SESSION foreign_key_checks = OFF', ...statements.slice(at)];
-      const message = `the swap was interrupted: ${messageOf(cause)}. The verified copy is in the cluster. Check whether the second of these statements took effect, and run the rest:\n${left.join(';\n')};`;
-      throw new BackupError('RESTORE_INCOMPLETE', message, cause);
+      if (clock.monotonicMs() >= deadlineMs) throw cause;
+      if (count === 0) terminal.line(`… trying again: ${visibleLine(messageOf(cause))}`);
+      await clock.delay(settlePauseMs);
     }
   }
 }
 
-/** Null if there is no such base table. */
-async function statusOf(ask: SqlAsk, table: TableName): Promise<SqlRow | null> {
-  const [row] = await ask(`SELECT TABLE_ROWS AS row_count, AUTO_INCREMENT AS next_id
-    FROM information_schema.TABLES WHERE ${isTableSql(table)} AND TABLE_TYPE = 'BASE TABLE'`);
-  return row ?? null;
+function unfinished(cause: unknown): BackupError {
+  const message = `the swap is unfinished, and writes to its tables may fail: ${messageOf(cause)}. Remove that cause, and run the command again to finish or undo the swap`;
+  return new BackupError('RESTORE_INCOMPLETE', message, cause);
 }
 
-async function connect({
-  authority,
-  host,
-  port,
-  user,
-  password,
-}: CopyBackTarget): Promise<AsyncDisposable & { readonly ask: SqlAsk }> {
-  const connection = await connectToSqlPort(
-    {
-      host,
-      port,
-      user,
-      password,
-      supportBigNumbers: true,
-      bigNumberStrings: true,
-      // Otherwise the driver searches each statement for placeholders.
-      queryFormat: (sql) => sql,
-    },
-    authority,
-  ).catch((cause: unknown) => {
-    const message = `cannot log in as ${user} at ${addressText(host, port)}: ${messageOf(cause)}`;
-    throw new BackupError('RESTORE_REFUSED', message, cause);
-  });
-  // A lost connection fails the next statement.
-  connection.on('error', () => undefined);
-  const ask: SqlAsk = async (sql) => {
-    const [rows] = await connection.query<RowDataPacket[]>(sql);
-    return Array.isArray(rows) ? rows : [];
-  };
-  await ask(
-    `${copySettingsSql}, autocommit = ON, information_schema_stats_expiry = 0, lock_wait_timeout = ${lockSeconds}`,
-  );
-  return { ask, [Symbol.asyncDispose]: () => Promise.resolve(connection.destroy()) };
+function report({ plan, differing }: SettledSwap, terminal: Terminal): void {
+  const keptLines = plan.swaps.flatMap(({ kept }) => (kept === null ? [] : nameOf(kept)));
+  if (differing.length > 0) {
+    const message = `the tables were swapped, but the definition or the triggers of ${differing.join(', ')} are not as planned: check whether somebody has changed them meanwhile. The replaced tables are: ${keptLines.join(', ') || 'none'}`;
+    throw new BackupError('RESTORE_INCOMPLETE', visibleLine(message));
+  }
+  for (const { live, kept, triggers } of plan.swaps) {
+    const having = triggers.length === 0 ? '' : `, with ${counted(triggers.length, 'trigger')}`;
+    terminal.line(visibleLine(`${nameOf(live)} is restored in the cluster${having}.`));
+    if (kept !== null)
+      terminal.line(visibleLine(`The table that it replaced is kept as ${nameOf(kept)}.`));
+  }
 }

@@ -3,21 +3,27 @@ import { join } from 'node:path';
 import { aborted } from '../../base/aborted.ts';
 import { replaceFileSync } from '../../base/durable-files.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
+import { storedTable } from '../../mysql-bridge/formats/sql/table-names.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import { rootPasswordName } from '../../mysql-bridge/server/disk/data-directory.ts';
+import { hasLowerCaseNames } from '../../mysql-bridge/server/options/option-names.ts';
 import { BackupError } from '../../node/backup/errors.ts';
 import type { ObjectStore } from '../../node/backup/store/object-store.ts';
+import type { ImportTarget } from '../import/cluster-connection.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { writeClientScript } from '../up/client-script.ts';
-import { type CopyBackTarget, copyBack } from './copy-back.ts';
+import { type CopyBackShell, copyBack, hasRestored, settleEarlierSwap } from './copy-back.ts';
 import type { SearchWatch, WantedRestorePoint } from './find-restore-point.ts';
 import { foundCluster } from './found-cluster.ts';
-import { planFromStore, planText } from './plan-restore.ts';
+import type { ReadLaterLog } from './later-writes.ts';
+import { planFromStore, planText, type RestorePlan } from './plan-restore.ts';
 import type { Restoration, RestoreShell } from './restoration.ts';
 import { restore, withDecisions } from './restoration.ts';
-import { type MySqlOptions, optionSourcesText } from './restore-options.ts';
+import { type MySqlOptions, mergedOptions, optionSourcesText } from './restore-options.ts';
 import { briefMs } from './restore-progress.ts';
+import { type CopyBackRequest, distinct } from './swap-attempt.ts';
+import { connectForSwap } from './swap-session.ts';
 import { transactionTable } from './transaction-text.ts';
 
 /** The use of the restored data. `into` is the directory that gets it. */
@@ -28,7 +34,12 @@ export type RestoreUse =
       readonly kind: 'copy-back';
       readonly into: string;
       readonly tables: readonly TableName[];
-      readonly target: CopyBackTarget;
+      readonly target: ImportTarget;
+      readonly consent: CopyBackRequest['consent'];
+      laterLog(
+        plan: RestorePlan,
+        shell: Pick<CopyBackShell, 'clock' | 'signal'>,
+      ): Promise<ReadLaterLog>;
     };
 
 export interface RestoreOptions {
@@ -49,6 +60,9 @@ export async function runRestore(
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal } = shell;
+  // Applications may be waiting for this, so it does not depend on the backup.
+  const earlier =
+    use.kind === 'copy-back' ? await settleEarlierSwap(swapShell(use, shell, signal)) : null;
   const dated = point.kind === 'to-time' ? { ...point, nowMs: shell.clock.wallMs() } : point;
   const plan = await planFromStore(store, dated, mysqlOptions, searchWatch(shell, signal));
   const source = withDecisions(plan.source, decisions);
@@ -62,14 +76,35 @@ export async function runRestore(
   if (use.kind === 'cluster') return await foundCluster(source, { into, port }, shell, signal);
 
   const readable = { ...source, acceptsDamagedPages: true };
-  await using restored = await restore(readable, { directory: into, port }, shell, signal);
   if (use.kind === 'copy-back') {
-    for (const table of use.tables)
-      await copyBack(table, { restored, target: use.target }, { ...shell, signal });
-    return;
+    const isLowerCase = hasLowerCaseNames(mergedOptions(source.options));
+    const tables = distinct(use.tables.map((table) => storedTable(table, isLowerCase)));
+    const gtids = source.wanted.toString();
+    if (hasRestored(earlier, tables, gtids)) return;
+    await using restored = await restore(readable, { directory: into, port }, shell, signal);
+    const isNamed = point.kind === 'before' || point.kind === 'before-gtid';
+    const request = {
+      tables,
+      isLowerCase,
+      restored,
+      point: gtids,
+      readLaterLog: await use.laterLog(plan, { ...shell, signal }),
+      mistake: isNamed ? (plan.next?.gtid ?? null) : null,
+      consent: use.consent,
+    };
+    return await copyBack(request, swapShell(use, shell, signal));
   }
+  await using restored = await restore(readable, { directory: into, port }, shell, signal);
   terminal.line(usageText(restored, { into, port, isServing: use.kind === 'serve' }));
   if (use.kind === 'serve') await Promise.race([aborted(signal), restored.ended]);
+}
+
+function swapShell(
+  { target }: { readonly target: ImportTarget },
+  { terminal, clock }: RestoreShell,
+  signal: AbortSignal,
+): CopyBackShell {
+  return { terminal, clock, signal, connect: () => connectForSwap(target) };
 }
 
 /** Shows a long search, and its newest match, for which the user need not wait any longer. */

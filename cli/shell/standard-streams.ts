@@ -30,10 +30,10 @@ export function isOutputOpen(): boolean {
   return stdout.writable;
 }
 
-/** Asks a person at the terminal for a yes or no. Scripts have no terminal, and get a yes. */
-export async function confirmAtTerminal(question: string): Promise<boolean> {
+/** Asks a person at the terminal for a yes or no. Scripts have no terminal, and get `inScripts`. */
+export async function confirmAtTerminal(question: string, inScripts = true): Promise<boolean> {
   const { stdin } = process;
-  if (!stdin.isTTY || !stdout.isTTY) return true;
+  if (!stdin.isTTY || !stdout.isTTY) return inScripts;
   const person = createInterface({ input: stdin, output: stdout });
   try {
     // Ctrl-C and Ctrl-D reject the question.

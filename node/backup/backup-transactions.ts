@@ -15,7 +15,7 @@ import { readUtf8, textReaderOf } from '../../mysql-bridge/formats/charsets/char
 import { tableIdOf } from '../../mysql-bridge/formats/rows/rows-event.ts';
 import { type ReadableLog, readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { TransactionScan } from '../../mysql-bridge/replication/ledger/transaction-scan.ts';
-import { EntryKind } from '../../raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { stretchesOf } from './backup-layout.ts';
 import { BackupLog } from './backup-log.ts';
@@ -106,19 +106,29 @@ export async function* transactionsBetween(
   log: ReadableLog,
   range: { readonly first: LogIndex; readonly last: LogIndex },
 ): AsyncGenerator<BackupTransaction> {
-  const scan = new TransactionScan(logIndex(range.first - 1));
-  let content: TransactionContent | null = null;
-  for await (const entries of readLog(log, range)) {
-    for (const entry of entries) {
-      const commitMs = commitTimeOf(entry);
-      if (commitMs !== null) content = new TransactionContent(commitMs);
-      const done = scan.take(entry);
-      // A fragment that continues no transaction is not read.
-      const counts = entry.kind === EntryKind.data && (done !== null || scan.openFrom !== null);
-      if (!counts || content === null) continue;
-      content.push(decodeEntryPayload(entry.payload).events);
-      if (done !== null) yield { ...done, ...content.summary, gtid: formatGtid(done.gtid) };
-    }
+  const reader = new TransactionReader(range.first);
+  for await (const entries of readLog(log, range))
+    yield* entries.flatMap((entry) => reader.take(entry) ?? []);
+}
+
+/** Takes consecutive entries from `first` on, and returns each transaction at its last entry. */
+export class TransactionReader {
+  readonly #scan: TransactionScan;
+  #content: TransactionContent | null = null;
+
+  constructor(first: LogIndex) {
+    this.#scan = new TransactionScan(logIndex(first - 1));
+  }
+
+  take(entry: Entry): BackupTransaction | null {
+    const commitMs = commitTimeOf(entry);
+    if (commitMs !== null) this.#content = new TransactionContent(commitMs);
+    const done = this.#scan.take(entry);
+    // A fragment that continues no transaction is not read.
+    const counts = entry.kind === EntryKind.data && (done !== null || this.#scan.openFrom !== null);
+    if (!counts || this.#content === null) return null;
+    this.#content.push(decodeEntryPayload(entry.payload).events);
+    return done && { ...done, ...this.#content.summary, gtid: formatGtid(done.gtid) };
   }
 }
 

@@ -27,7 +27,7 @@ export async function raiseCounters(
 }
 
 /** ALTER TABLE rounds the default of each FLOAT to six digits, unless it is stated again. */
-async function floatDefaults(run: RunSql, table: TableName): Promise<readonly string[]> {
+export async function floatDefaults(run: RunSql, table: TableName): Promise<readonly string[]> {
   const columns = await run(
     `SELECT column_name AS name FROM information_schema.columns WHERE ${isTableSql(table)}
      AND data_type = 'float' AND column_default IS NOT NULL AND extra NOT LIKE '%GENERATED%'`,

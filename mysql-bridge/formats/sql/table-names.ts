@@ -9,6 +9,9 @@ export interface WantedName {
 
 const word = '(?:`((?:[^`]|``)+)`|([^.`]+))';
 const pattern = new RegExp(`^${word}(?:\\.${word})?$`, 'u');
+/** MySQL knows only the capitals of Unicode 3.0, which are those in these ranges. */
+const convertible =
+  /[A-\u021e\u0222-\u0232\u0386-\u03ab\u03da-\u03ee\u0400-\u0480\u048c-\u04be\u04c1\u04c3\u04c7\u04cb\u04d0-\u04f4\u04f8\u0531-\u0556\u1e00-\u1e94\u1ea0-\u1ef8\u1f08-\u212b\u2160-\u216f\u24b6-\u24cf\uff21-\uff3a]/g;
 
 /**
  * Reads `shop`, `shop.orders` or `` `my.shop`.`orders` ``; null when it is none of these. Pass the
@@ -30,7 +33,7 @@ export function parseWantedName(text: string): WantedName | null {
 export function storedName(name: string, isLowerCase: boolean): string {
   if (!isLowerCase) return name;
   // MySQL converts each character by itself, and into one character.
-  return name.replaceAll(/./gsu, (character) => character.toLowerCase().charAt(0));
+  return name.replaceAll(convertible, (character) => character.toLowerCase().charAt(0));
 }
 
 /** `storedName` for both parts of a name. */
