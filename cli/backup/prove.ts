@@ -15,6 +15,7 @@ import { BackupError } from '../../node/backup/errors.ts';
 import { encodeBefore } from '../../node/backup/manifests.ts';
 import type { StoredBackup } from '../../node/backup/stored-backup.ts';
 import { logIndex } from '../../raft/core/types.ts';
+import { doubtKinds } from '../restore/doubt-kinds.ts';
 import type { Restoration, RestoreShell } from '../restore/restoration.ts';
 import { backupSource, restore } from '../restore/restoration.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
@@ -90,7 +91,9 @@ export async function compareAtEach(
     if (restored === undefined) {
       // A restore would start from this snapshot, so no older one may stand in for it.
       const starts = source.starts.slice(0, 1);
-      restored = closers.use(await restore({ ...source, starts }, location, shell, signal));
+      // The comparison settles every doubt.
+      const proven = { ...source, starts, accepted: doubtKinds };
+      restored = closers.use(await restore(proven, location, shell, signal));
     } else if (view.point.index > reached) {
       const { record } = await ledgerAt(backup, reached);
       await restored.advance(source, { index: record.settled.index, ledger: encodeBefore(record) });

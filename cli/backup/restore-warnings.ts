@@ -1,5 +1,9 @@
 import { quoteForShell } from '../../base/shell-quote.ts';
-import { barriersOf } from '../../mysql-bridge/storage/snapshot/core/snapshot-trust.ts';
+import {
+  barriersOf,
+  isUntrusted,
+} from '../../mysql-bridge/storage/snapshot/core/snapshot-trust.ts';
+import { startsFor } from '../../node/backup/backup-layout.ts';
 import type { StoredBackup } from '../../node/backup/stored-backup.ts';
 import { asTyped } from '../text/own-command.ts';
 import { timeText } from '../text/time-text.ts';
@@ -21,6 +25,15 @@ export function restoreWarnings({ identity, segments }: StoredBackup): readonly 
     return `the replicas could not replay the log from index ${first}, so no time can be restored from there until ${until}`;
   });
   return proofFailure === null ? warnings : [...warnings, `the last proof failed: ${proofFailure}`];
+}
+
+/** Why no restore reaches the end of the backup without a doubt; null if one may. */
+export function endObstacle({ identity, segments }: StoredBackup): string | null {
+  const last = segments.at(-1)?.last ?? 0;
+  const [start] = startsFor(last, segments, identity);
+  if (start === null || (start !== undefined && !isUntrusted(start, identity.suspicions)))
+    return null;
+  return `the newest transactions cannot be restored, because the backup has no trusted snapshot that leads to them: run \`${asTyped('binraft backup')}\` with --snapshot`;
 }
 
 /** Names the command that shows whether MySQL can apply the backup. */

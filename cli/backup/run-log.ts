@@ -33,12 +33,12 @@ interface Matches {
   readonly count: number;
 }
 
-/** `binraft backup log`: lists the transactions of a backup that match. */
+/** `binraft backup log`: lists the transactions that match. Returns 1 if some may be missing. */
 export async function runLog(
   store: ObjectStore,
   search: LogSearch,
   { terminal }: { readonly terminal: Terminal },
-): Promise<void> {
+): Promise<number> {
   const { sinceMs, untilMs } = search;
   // One segment alone may have been written while a clock was behind.
   let backup = await openBackup(store, ({ segments }) =>
@@ -52,6 +52,11 @@ export async function runLog(
     return await findMatches(backup, search);
   });
   const faults = backup.faults.map(({ what }) => what);
+  const isIncomplete = backup.faults.some(
+    ({ after, until }) =>
+      (after === null || Date.parse(after) <= (untilMs ?? Infinity)) &&
+      (until === null || Date.parse(until) >= (sinceMs ?? -Infinity)),
+  );
   if (search.isJson) {
     const transactions = newest.map(({ gtid, commitMs, statement, changes }) => ({
       gtid,
@@ -59,7 +64,8 @@ export async function runLog(
       statement,
       changes,
     }));
-    return terminal.line(JSON.stringify({ matches: count, transactions, faults }, null, 2));
+    terminal.line(JSON.stringify({ matches: count, transactions, faults }, null, 2));
+    return Number(isIncomplete);
   }
   const span = `${sinceMs === null ? '' : ` since ${timeText(sinceMs)}`}${untilMs === null ? '' : ` until ${timeText(untilMs)}`}`;
   const shown =
@@ -67,6 +73,7 @@ export async function runLog(
   if (count > 0) terminal.line(`${transactionTable(newest)}\n`);
   terminal.line(`Found ${counted(count, 'transaction')}${span}${shown}.`);
   for (const what of faults) terminal.line(`Warning: ${what}; its transactions are not listed.`);
+  return Number(isIncomplete);
 }
 
 async function findMatches(backup: StoredBackup, search: LogSearch): Promise<Matches> {

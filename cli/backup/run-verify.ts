@@ -4,12 +4,16 @@ import type { BackupGap } from '../../node/backup/backup-layout.ts';
 import { endOf } from '../../node/backup/backup-layout.ts';
 import { openBackup } from '../../node/backup/open-backup.ts';
 import type { ObjectStore } from '../../node/backup/store/object-store.ts';
+import type { StoredBackup } from '../../node/backup/stored-backup.ts';
 import { verifyStoredBackup } from '../../node/backup/verify.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { timeText } from '../text/time-text.ts';
-import { restoreAdvice, restoreWarnings } from './restore-warnings.ts';
+import { endObstacle, restoreAdvice, restoreWarnings } from './restore-warnings.ts';
 
-/** `binraft backup verify`. Returns the exit status: 1 if anything is damaged or missing. */
+/**
+ * `binraft backup verify`. Returns the exit status: 1 if anything is damaged or missing, or if a
+ * restore of the newest transactions is known to fail.
+ */
 export async function runVerify(
   store: ObjectStore,
   { terminal }: { readonly terminal: Terminal },
@@ -37,7 +41,13 @@ export async function runVerify(
   for (const warning of restoreWarnings(backup)) terminal.line(`Warning: ${warning}`);
   if (spans.length > 0)
     terminal.line(`Checksums and continuity were checked.\n${restoreAdvice(backup)}`);
-  return isWhole && spans.length > 0 ? 0 : 1;
+  return isWhole && spans.length > 0 ? statusOfWhole(backup, terminal) : 1;
+}
+
+function statusOfWhole(backup: StoredBackup, terminal: Terminal): number {
+  const obstacle = endObstacle(backup);
+  if (obstacle !== null) terminal.line(`Warning: ${obstacle}`);
+  return obstacle === null && backup.identity.proofFailure === null ? 0 : 1;
 }
 
 function faultText({ from, to, after, until, what }: BackupGap): string {

@@ -7,7 +7,6 @@ import { runList } from '../backup/run-list.ts';
 import { type LogSearch, runLog } from '../backup/run-log.ts';
 import { runVerify } from '../backup/run-verify.ts';
 import type { StoreArguments } from '../client/open-store.ts';
-import { openStore } from '../client/open-store.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
 import { runSnapshot } from '../snapshot/request-snapshot.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -21,6 +20,7 @@ import {
   withTarget,
 } from './options/backup-arguments.ts';
 import { wholeNumber } from './options/numbers.ts';
+import { openTarget } from './options/open-target.ts';
 
 export interface BackupCommandShell {
   readonly terminal: Terminal;
@@ -57,14 +57,16 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
     .action(async (target: string, options: BackupArguments) => {
       const admin = askedAddress(options);
       const request = {
-        store: await openStore(target, options),
         admin,
         isFollowed: options.follow,
         takeSnapshot: options.snapshot ? () => runSnapshot(admin, null, shell) : undefined,
         keepDays: options.keepDays,
         prove: proverOf(options.proveIn, options, shell),
       };
-      await untilStopped(shell.clock, (signal) => runBackup(request, shell, signal));
+      await untilStopped(shell.clock, async (signal) => {
+        const store = await openTarget(target, options, { ...shell, signal });
+        await runBackup({ ...request, store }, shell, signal);
+      });
     });
   addVerify(backup, shell);
   addList(backup, shell);
@@ -85,7 +87,7 @@ function addVerify(backup: Command, shell: BackupCommandShell): void {
   withTarget(backup.command('verify'))
     .description('check the checksums and continuity of a whole backup; exit status 1: damaged')
     .action(async (target: string, _options: unknown, command: Command) =>
-      shell.end(await runVerify(await openStore(target, command.optsWithGlobals()), shell)),
+      shell.end(await runVerify(await openTarget(target, command.optsWithGlobals(), shell), shell)),
     );
 }
 
@@ -96,7 +98,7 @@ function addList(backup: Command, shell: BackupCommandShell): void {
     )
     .option('--json', 'print the list as JSON', false)
     .action(async (target: string, { json }: { readonly json: boolean }, command: Command) =>
-      runList(await openStore(target, command.optsWithGlobals()), { isJson: json }, shell),
+      runList(await openTarget(target, command.optsWithGlobals(), shell), { isJson: json }, shell),
     );
 }
 
@@ -131,6 +133,8 @@ function addLog(backup: Command, shell: BackupCommandShell): void {
         limit: options.limit,
         isJson: options.json,
       };
-      await runLog(await openStore(target, command.optsWithGlobals()), search, shell);
+      shell.end(
+        await runLog(await openTarget(target, command.optsWithGlobals(), shell), search, shell),
+      );
     });
 }

@@ -17,6 +17,7 @@ import { confirmAtTerminal } from '../shell/standard-streams.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
 import { runFinishUpgrade } from '../upgrade/finish-upgrade.ts';
 import { upgradePlan } from '../upgrade/upgrade-plan.ts';
+import { type AcceptArguments, withAccept } from './options/accept-option.ts';
 import type { AskingArguments } from './options/admin-options.ts';
 import { askedAddress, withAdminOptions } from './options/admin-options.ts';
 import type { ServerArguments } from './options/backup-arguments.ts';
@@ -136,7 +137,11 @@ interface UpgradeArguments extends AskingArguments {
   readonly plan?: true;
 }
 
-interface RecoverArguments extends DecisionArguments, MySqlOptionArguments, ServerArguments {
+interface RecoverArguments
+  extends AcceptArguments,
+    DecisionArguments,
+    MySqlOptionArguments,
+    ServerArguments {
   readonly plan: boolean;
   readonly apply?: string;
   readonly into?: string;
@@ -145,7 +150,7 @@ interface RecoverArguments extends DecisionArguments, MySqlOptionArguments, Serv
 }
 
 function addRecover(program: Command, shell: MemberShell): void {
-  withMySqlOptions(withServer(withDecisions(program.command('recover'))))
+  withMySqlOptions(withServer(withAccept(withDecisions(program.command('recover')))))
     .description('create a new cluster after a majority is permanently lost')
     .argument('<directories...>', 'data directories of the surviving nodes, all stopped')
     .option('--plan', 'show which node is newest and what may be lost; nothing is changed', false)
@@ -180,6 +185,7 @@ function addRecover(program: Command, shell: MemberShell): void {
             configFile,
             mysqlOptions: options.mysqlOption ?? {},
             decisions: decisionsOf(options, command),
+            accepted: options.accept ?? [],
             retiresServing: options.retireServing,
             apply,
           },
@@ -218,9 +224,13 @@ function gtidSet(text: string): GtidSet {
   }
 }
 
+interface RescueArguments extends AcceptArguments {
+  readonly config?: string;
+  readonly port: number;
+}
+
 function addRescue(program: Command, { terminal, clock }: MemberShell): void {
-  program
-    .command('rescue')
+  withAccept(program.command('rescue'))
     .description('run the MySQL of a stopped node read-only, to copy its data out')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option(
@@ -229,11 +239,11 @@ function addRescue(program: Command, { terminal, clock }: MemberShell): void {
       portNumber,
       7110,
     )
-    .action((options: { readonly config?: string; readonly port: number }, command: Command) => {
+    .action((options: RescueArguments, command: Command) => {
       const configFile = configFileOf(options.config, command);
       return untilStopped(clock, async (signal) =>
         (await import('../recover/rescue.ts')).runRescue(
-          { configFile, port: options.port },
+          { configFile, port: options.port, accepted: options.accept ?? [] },
           { terminal, clock },
           signal,
         ),

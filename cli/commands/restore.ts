@@ -3,12 +3,13 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { environment } from '../../node/config/environment.ts';
 import { tuneHeapForCopying } from '../../node/heap-growth.ts';
-import { openStore, type StoreArguments } from '../client/open-store.ts';
+import type { StoreArguments } from '../client/open-store.ts';
 import type { WantedRestorePoint } from '../restore/find-restore-point.ts';
 import type { RestoreShell } from '../restore/restoration.ts';
 import type { RestoreUse } from '../restore/run-restore.ts';
 import { confirmAtTerminal } from '../shell/standard-streams.ts';
 import { untilStopped } from '../shell/until-stopped.ts';
+import { type AcceptArguments, withAccept } from './options/accept-option.ts';
 import { type AskingArguments, askedAddress, withAdminOptions } from './options/admin-options.ts';
 import type { MySqlOptionArguments, ServerArguments } from './options/backup-arguments.ts';
 import {
@@ -24,9 +25,11 @@ import {
   decisionsOf,
   withDecisions,
 } from './options/decision-arguments.ts';
+import { openTarget } from './options/open-target.ts';
 
 interface RestoreArguments
   extends MySqlOptionArguments,
+    AcceptArguments,
     AskingArguments,
     DecisionArguments,
     ServerArguments,
@@ -85,21 +88,22 @@ export function addRestore(
     .option('--yes', 'let --copy-back undo later writes without asking', false)
     .option('--exit', 'exit after the restore instead of serving the data', false)
     .option('--cluster', 'restore as the first node of a new cluster', false);
-  withAdminOptions(withMySqlOptions(withServer(withDecisions(command)))).action(
+  withAdminOptions(withMySqlOptions(withServer(withAccept(withDecisions(command))))).action(
     async (target: string, options: RestoreArguments) => {
       const request = {
         use: await useOf(options, command),
-        store: await openStore(target, options),
         point: restorePointOf(options),
         mysqlOptions: options.mysqlOption ?? {},
         decisions: decisionsOf(options, command),
+        accepted: options.accept ?? [],
         port: options.port,
       };
       tuneHeapForCopying();
       const { runRestore } = await import('../restore/run-restore.ts');
-      await untilStopped(shell.clock, (signal) =>
-        runRestore(request, restoreShell(shell, options), signal),
-      );
+      await untilStopped(shell.clock, async (signal) => {
+        const store = await openTarget(target, options, { ...shell, signal });
+        await runRestore({ ...request, store }, restoreShell(shell, options), signal);
+      });
     },
   );
 }

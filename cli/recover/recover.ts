@@ -30,6 +30,8 @@ import { seriesOfData } from '../../node/directory/data-series.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import { writePredecessor } from '../../node/directory/predecessor-file.ts';
 import { logIndex } from '../../raft/core/types.ts';
+import type { DoubtKind } from '../restore/doubt-kinds.ts';
+import { acceptOptions, type RestoreDoubt, refuseDoubts } from '../restore/doubts.ts';
 import { foundCluster, founderIn } from '../restore/found-cluster.ts';
 import type { StartCopy } from '../restore/install-start.ts';
 import { refuseMixedHistories, refuseSecondFounding } from '../restore/one-founding.ts';
@@ -67,6 +69,8 @@ export interface RecoverOptions {
   readonly mysqlOptions: MySqlOptions;
   /** The values of `--replace` and `--skip`. */
   readonly decisions: readonly ReplayDecision[];
+  /** The values of `--accept`. */
+  readonly accepted: readonly DoubtKind[];
   /** Whether `--retire-serving` was given. */
   readonly retiresServing: boolean;
   /** Null asks for a dry run, which only prints the plan. */
@@ -79,7 +83,15 @@ export interface RecoverOptions {
  * made.
  */
 export async function runRecover(
-  { directories, configFile, mysqlOptions, decisions, retiresServing, apply }: RecoverOptions,
+  {
+    directories,
+    configFile,
+    mysqlOptions,
+    decisions,
+    accepted,
+    retiresServing,
+    apply,
+  }: RecoverOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -103,7 +115,7 @@ export async function runRecover(
   const known = findServerOptions([newest, ...others], configFile);
   const options = { known, origin: 'the files of the old cluster', given: mysqlOptions };
   const { source: logged, lastCommit, data } = await recoveryOf(newest, nodes, options);
-  const source = withDecisions(logged, decisions);
+  const source = { ...withDecisions(logged, decisions), accepted };
   const predecessor = findPredecessor([newest, ...others], configFile);
   const logs = nodes.map(({ identity: { clusterId, node }, last }) => [clusterId, node, last]);
   const facts = JSON.stringify([logs, predecessor?.members]);
@@ -121,6 +133,7 @@ export async function runRecover(
   // Conflicting options and another MySQL series are refused before anything is retired.
   withOptionsOf(configFiles[0], options);
   seriesText(source, await shell.findMySql());
+  refuseDoubts(flawsOf(data), accepted, { ...shell.terminal, line: () => undefined });
   await refuseSecondFounding(founder);
   if (data !== null) await checkCopy(data, founder.dataDirectory);
   for (const { directory, identity } of nodes) await retireDirectory(directory, identity);
@@ -227,6 +240,8 @@ async function recoveryOf(
     starts,
     open,
     logFrom,
+    doubtsFrom: (label: SnapshotLabel | null) =>
+      flawsOf(usable.find(({ manifest }) => manifest === label) ?? null),
     acceptsLaterData: usable.length > 0,
     acceptsErrant: usable[0]?.isMarked === true,
   };
@@ -280,8 +295,14 @@ function planText(
     `MySQL series: ${source.mysqlSeries ?? 'not recorded'}\n${optionSourcesText(source.options)}`,
     wrap(retirementText(predecessor)).join('\n'),
     'Nothing was changed. To create the new cluster, and disable these directories permanently:',
-    `  ${asTyped('binraft recover')} ${directories}${config}${given.join('')} --apply ${plan} --into NEW`,
+    `  ${asTyped('binraft recover')} ${directories}${config}${given.join('')}${acceptOptions(flawsOf(data))} --apply ${plan} --into NEW`,
   ].join('\n\n');
+}
+
+function flawsOf(data: SurvivorData | null): readonly RestoreDoubt[] {
+  if (data === null || data.flaw === null) return [];
+  const text = `the data of ${data.node.identity.node} was waiting for a repair, because ${data.flaw}.`;
+  return [{ kind: 'suspect-data', text }];
 }
 
 function dataText({ node, bytes, flaw }: SurvivorData): string {

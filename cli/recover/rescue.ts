@@ -22,6 +22,8 @@ import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { serverOptions } from '../../node/wiring/server-options.ts';
 import { locateMySql, terminalLogger } from '../find-mysql/locate-mysql.ts';
+import type { DoubtKind } from '../restore/doubt-kinds.ts';
+import { type RestoreDoubt, refuseDoubts } from '../restore/doubts.ts';
 import { stallMs } from '../restore/restore-progress.ts';
 import { checkServerPorts } from '../restore/restored-server.ts';
 import { asTyped } from '../text/own-command.ts';
@@ -32,6 +34,8 @@ export interface RescueOptions {
   readonly configFile: string;
   /** A loopback port. The next port is used too. */
   readonly port: number;
+  /** The values of `--accept`. */
+  readonly accepted: readonly DoubtKind[];
 }
 
 /**
@@ -40,7 +44,7 @@ export interface RescueOptions {
  * and PORT_TAKEN if the node is running.
  */
 export async function runRescue(
-  { configFile, port }: RescueOptions,
+  { configFile, port, accepted }: RescueOptions,
   { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<void> {
@@ -66,11 +70,11 @@ export async function runRescue(
   );
   const server = new MysqldProcess({ ...options, startTimeoutMs: stallMs });
   await server.prepare();
+  const mark = await server.rebuildMark();
+  refuseDoubts(mark === null ? [] : [doubtOf(mark)], accepted, terminal);
   if (formatOf(dataDirectory) > directoryFormats.first) await cutBinlog(dataDirectory, terminal);
   const ended = Promise.withResolvers<void>();
   server.onExit(() => ended.resolve());
-  const mark = await server.rebuildMark();
-  if (mark !== null) terminal.line(markWarning(mark));
   await server.start({ ignoresMark: true });
   try {
     const count = await countTransactions(server.socketPath, options);
@@ -98,9 +102,10 @@ async function cutBinlog(dataDirectory: string, terminal: Terminal): Promise<voi
   );
 }
 
-function markWarning(mark: RebuildMark): string {
+function doubtOf(mark: RebuildMark): RestoreDoubt {
   const count = wereGtidsReset(mark) ? ', and its count of transactions is too low' : '';
-  return `warning: this data is marked for rebuild, so it may differ from the log${count}: ${mark.reason}`;
+  const text = `this data is marked for rebuild, so it may differ from the log${count}: ${mark.reason}`;
+  return { kind: 'suspect-data', text };
 }
 
 async function countTransactions(

@@ -111,7 +111,10 @@ async function settleAfter(
   throw new BackupError('RESTORE_INCOMPLETE', message, known.failure);
 }
 
-async function persist({ terminal, clock }: CopyBackShell, work: () => Promise<void>): Promise<void> {
+async function persist(
+  { terminal, clock }: CopyBackShell,
+  work: () => Promise<void>,
+): Promise<void> {
   const deadlineMs = clock.monotonicMs() + settleMsMax;
   for (let count = 0; ; count += 1) {
     try {

@@ -13,6 +13,7 @@ import { incomingDirectoryOf } from '../../mysql-bridge/storage/snapshot/server-
 import { BackupError } from '../../node/backup/errors.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
+import type { RestoreDoubt } from './doubts.ts';
 
 /** A snapshot, or the data directory of a stopped node. */
 export interface StartCopy extends SnapshotCopy {
@@ -34,6 +35,7 @@ type Destination = Parameters<typeof installSnapshot>[1] & {
   readonly version: string;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
+  readonly onDoubt: (doubt: RestoreDoubt) => void;
 };
 
 /** Installs the best snapshot, unless data exists. Returns the manifest of the data's snapshot. */
@@ -54,7 +56,7 @@ async function installBest(
   { starts, open, acceptsDamagedPages }: RestoreStarts,
   destination: Destination,
 ): Promise<SnapshotManifest | null> {
-  const { directory, version, terminal } = destination;
+  const { directory, version } = destination;
   if (existsSync(dataDirectoryOf(directory))) {
     const origin = await originOf(dataDirectoryOf(directory));
     const start = starts.find((one) => one?.index === origin?.index);
@@ -72,10 +74,11 @@ async function installBest(
   } catch (thrown) {
     if (codeOf(thrown) !== 'BACKUP_DAMAGED' || acceptsDamagedPages !== true) throw thrown;
   }
-  const onDamagedPage: SnapshotCopy['onDamagedPage'] = ({ page, file }) =>
-    terminal.line(
-      `No snapshot is intact, so page ${page} of ${file} is restored damaged. MySQL may crash when it reads that page.`,
-    );
+  const onDamagedPage: SnapshotCopy['onDamagedPage'] = ({ file }) =>
+    destination.onDoubt({
+      kind: 'damaged-pages',
+      text: `no snapshot is intact, so ${file} is restored with damaged pages. MySQL may crash when it reads them.`,
+    });
   return await installFirst(
     usable,
     async (one) => ({ ...(await open(one)), onDamagedPage }),

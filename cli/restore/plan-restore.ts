@@ -1,10 +1,8 @@
 import { codeOf, messageOf } from '../../base/errors.ts';
-import { isUntrusted } from '../../mysql-bridge/storage/snapshot/core/snapshot-trust.ts';
 import { endOf, spanOf, stretchesOf } from '../../node/backup/backup-layout.ts';
 import type { BackupTransaction } from '../../node/backup/backup-transactions.ts';
 import { BackupError } from '../../node/backup/errors.ts';
 import { openBackup } from '../../node/backup/open-backup.ts';
-import { optionsText } from '../../node/backup/server-settings.ts';
 import type { ObjectStore } from '../../node/backup/store/object-store.ts';
 import type { StoredBackup } from '../../node/backup/stored-backup.ts';
 import { intactLog } from '../../node/backup/verify.ts';
@@ -19,7 +17,6 @@ import {
 } from './find-restore-point.ts';
 import { backupSource, type RestoreSource } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
-import { sharedText } from './restore-options.ts';
 import { effectText } from './transaction-text.ts';
 
 /** The restore point, and the snapshot and log that lead to it. */
@@ -153,27 +150,10 @@ function transactionText(transaction: BackupTransaction | null, otherwise: strin
 }
 
 function warningsOf(plan: RestorePlan, point: WantedRestorePoint): readonly string[] {
-  const { backup, last, source } = plan;
-  const { identity, faults, rebuilt } = backup;
-  const [start = null] = source.starts;
-  const changes = identity.serverSettings.flatMap((settings, at) => {
-    const earlier = identity.serverSettings[at - 1];
-    const isWithin = (start?.index ?? 0) + 1 < settings.firstIndex && settings.firstIndex <= last;
-    return earlier && isWithin && sharedText(earlier.options) !== sharedText(settings.options)
-      ? `the log before index ${settings.firstIndex} was written with other server options (${optionsText(earlier)}). Check generated columns that depend on them.`
-      : [];
-  });
-  const untrusted =
-    start !== null && isUntrusted(start, identity.suspicions)
-      ? [
-          `only a snapshot of ${start.takenBy} leads there, whose data was later found to differ: check what you restore.`,
-        ]
-      : [];
+  const { faults, rebuilt } = plan.backup;
   return [
     ...faults.map(({ what }) => what),
     ...rebuilt.map((name) => `${name} is damaged or missing, and was rebuilt from other objects.`),
-    ...changes,
-    ...untrusted,
     ...(plan.clockWarning === undefined ? [] : [plan.clockWarning]),
     ...(point.kind === 'to-time' ? dateWarnings(plan, point.ms) : []),
   ];

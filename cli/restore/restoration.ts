@@ -26,9 +26,11 @@ import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { backupDoubts, changedOptions } from './doubts.ts';
 import { holdsLaterData, installStart, type RestoreStarts } from './install-start.ts';
-import { claimRestoreDirectory } from './restore-directory.ts';
-import type { MySqlOptions, OptionSources } from './restore-options.ts';
+import { claimRestoreDirectory, recordDecisions } from './restore-directory.ts';
+import { type JudgedSource, RestoreJudge } from './restore-judge.ts';
+import type { MySqlOptions } from './restore-options.ts';
 import { mergedOptions, optionSourcesText, startOptions } from './restore-options.ts';
 import { stallMs } from './restore-progress.ts';
 import {
@@ -43,10 +45,9 @@ import {
 const idleSecondsMax = 365 * 24 * 3600;
 
 /** The snapshots, log and settings from which a server is restored. */
-export interface RestoreSource extends RestoreStarts {
+export interface RestoreSource extends RestoreStarts, JudgedSource {
   readonly clusterId: string;
   readonly wanted: GtidSet;
-  readonly options: OptionSources;
   /** The MySQL series that the cluster ran; null when it is not known. */
   readonly mysqlSeries: string | null;
   /** Replacements and skips of transactions, in addition to those in the restored log. */
@@ -111,6 +112,8 @@ export async function backupSource(
     options: { known: settings?.options ?? null, origin: 'the backup', given },
     mysqlSeries: settings?.mysqlSeries ?? null,
     wanted: last === 0 ? new GtidSet() : (await ledgerAt(backup, last)).committed.clone(),
+    doubtsFrom: (start) => backupDoubts(identity, start),
+    optionsChangedAfter: (start) => changedOptions(identity, start?.index ?? 0, last),
     open: (start) => openBackupSnapshot(store, start),
     logFrom: (first) => new BackupLog(log, last, first),
   };
@@ -150,14 +153,14 @@ export async function restore(
   const installation = await findMySql();
   terminal.line(`${seriesText(source, installation)}\n${optionSourcesText(source.options)}`);
   const account = { user: internalUser, password };
-  const start = await installStart(source, {
-    directory,
-    account,
-    version: installation.version,
-    terminal,
-    signal,
-  });
+  const doubts = new RestoreJudge(source, directory, terminal);
+  const { onDoubt } = doubts;
+  // These are known before hours of work. The best snapshot may turn out to be damaged.
+  doubts.judge(source.starts[0] ?? null);
+  const destination = { directory, account, version: installation.version, terminal, signal };
+  const start = await installStart(source, { ...destination, onDoubt });
   if (start !== null) checkReplayed(given, start);
+  doubts.judge(start);
   const parts = {
     directory,
     clusterId,
@@ -176,22 +179,17 @@ export async function restore(
   const ended = new Promise<MySqlExit>((resolve) => server.onExit(resolve));
 
   const log = source.logFrom((start?.index ?? 0) + 1);
-  const feed = { ...source, ...parts, ...reportsTo(terminal, start, wanted), log, start, given };
+  const onStart = (executed: GtidSet): void => recordDecisions(directory, given, executed);
+  const hooks = { ...reportsTo(terminal, start, wanted), onDoubt, onStart };
+  const feed = { ...source, ...parts, ...hooks, log, start };
   const reached = await feedServer(server, feed, signal);
   terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
   const isAhead = source.acceptsLaterData === true && wanted.isSubsetOf(reached);
   if (!(reached.equals(wanted) || isAhead)) throw holdsLaterData(directory);
 
-  const connection = new SqlConnection(
-    { ...account, endpoint: { kind: 'socket', path: server.socketPath } },
-    clock,
-  );
-  closers.defer(() => connection.close());
-  const ask: Restoration['ask'] = (sql) =>
-    connection.query(sql, { timeoutMs: stallMs, progress: () => server.progress });
-  // The session keeps its settings while a large table is copied on another one.
-  await ask(`SET SESSION wait_timeout = ${idleSecondsMax}`);
+  const ask = await openSession(server, account, { clock, closers });
   await ensureRootPassword(directory, ask);
+  await doubts.judgeRestored(start, ask);
   const kept = closers.move();
   return {
     server,
@@ -211,6 +209,23 @@ export async function restore(
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
+}
+
+async function openSession(
+  server: MysqldProcess,
+  account: { readonly user: string; readonly password: string },
+  { clock, closers }: { readonly clock: Clock; readonly closers: AsyncDisposableStack },
+): Promise<Restoration['ask']> {
+  const connection = new SqlConnection(
+    { ...account, endpoint: { kind: 'socket', path: server.socketPath } },
+    clock,
+  );
+  closers.defer(() => connection.close());
+  const ask: Restoration['ask'] = (sql) =>
+    connection.query(sql, { timeoutMs: stallMs, progress: () => server.progress });
+  // The session keeps its settings while a large table is copied on another one.
+  await ask(`SET SESSION wait_timeout = ${idleSecondsMax}`);
+  return ask;
 }
 
 function reportsTo(

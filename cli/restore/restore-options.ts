@@ -48,7 +48,7 @@ export function startOptions(sources: OptionSources): MySqlOptions {
   return { ...Object.fromEntries(others), ...needed };
 }
 
-/** Says which options a restored server gets, and warns when the cluster's are not known. */
+/** Says which options a restored server gets, and whether the cluster's are known. */
 export function optionSourcesText(sources: OptionSources): string {
   const { known, origin, given } = sources;
   const origins = [
@@ -59,9 +59,9 @@ export function optionSourcesText(sources: OptionSources): string {
   if (origins.length > 0) return `${used} (from ${origins.join(' and ')})`;
   return [
     used,
-    `Warning: the cluster's server options are not recorded in ${origin}. If its node.yaml had`,
+    `The cluster's server options are not recorded in ${origin}. If its node.yaml had`,
     'mysql.options such as div_precision_increment, give each as --mysql-option NAME=VALUE.',
-    'Otherwise generated columns and table definitions can be restored with other values.',
+    'Otherwise tables whose values depend on them are refused.',
   ].join('\n');
 }
 

@@ -17,6 +17,7 @@ import {
 } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { BackupError } from '../../node/backup/errors.ts';
 import { indentedLines } from '../replay/replay-text.ts';
+import type { RestoreDoubt } from './doubts.ts';
 
 export interface RestoreReplayOptions
   extends DecisionLog,
@@ -25,6 +26,8 @@ export interface RestoreReplayOptions
   readonly decisions: readonly ReplayDecision[];
   /** Gets a line for everything that is not applied as it was logged. */
   readonly onNotice: (line: string) => void;
+  /** Is called before the transaction that causes the doubt commits. */
+  readonly onDoubt: (doubt: RestoreDoubt) => void;
 }
 
 /** Feeds a restored server as a node feeds its own. The ledger must have read the whole log. */
@@ -43,7 +46,8 @@ export async function restoreReplay(options: RestoreReplayOptions): Promise<Repl
     ...options,
     decisions,
     logger: silentLogger,
-    compare: (_, guess) => report(noticeOf(guess)),
+    compare: (_, guess) =>
+      Promise.resolve(guess.isUnproven ? options.onDoubt(doubtOf(guess)) : undefined),
     onReplaced: (_, { gtid, statements }) =>
       report(
         `Transaction ${gtid} is ${statements.length === 0 ? 'skipped' : 'replaced'}, as an operator has decided.`,
@@ -51,14 +55,13 @@ export async function restoreReplay(options: RestoreReplayOptions): Promise<Repl
   });
 }
 
-function noticeOf({ table: { schema, name }, cause }: RowGuess): string {
-  if (cause === 'index')
-    return `${schema}.${name} has a functional index that depends on the time zone, and the log lacks the zone of some rows. If your sessions use several zones, or not the default one, create that index again.`;
-  const what =
-    cause === 'trouble'
-      ? 'could not be applied as they were logged, and are applied in a careful form'
-      : 'depend on a cascade or a setting that the log does not show, which was inferred';
-  return `Rows of ${schema}.${name} ${what}. A restore has no other node to compare them with: check this table.`;
+function doubtOf({ table, cause }: RowGuess): RestoreDoubt {
+  const shown = `${table.schema}.${table.name}`;
+  const text =
+    cause === 'index'
+      ? `${shown} has a functional index that depends on the time zone, and the log lacks the zone of some rows. Unless your sessions use only the default zone, create that index again afterwards.`
+      : `for some rows of ${shown}, no session settings give the generated values that the log has.`;
+  return { kind: 'guessed-rows', text, table };
 }
 
 /** Backups of version 0.4.0 and earlier record only some options. */

@@ -110,12 +110,12 @@ export async function feedServer(
     readonly start: FeedStart | null;
     readonly wanted: GtidSet;
     readonly acceptsErrant?: boolean;
-    /** The decisions that the command line has given. */
-    readonly given: readonly { readonly gtid: string }[];
+    /** Gets the server's GTIDs before anything is applied. */
+    readonly onStart: (executed: GtidSet) => void;
     readonly onProgress: (executed: GtidSet) => void;
     /** The log is read once before it is applied. */
     readonly onRead: (share: number) => void;
-  } & Pick<RestoreReplayOptions, 'decisions' | 'onNotice'>,
+  } & Pick<RestoreReplayOptions, 'decisions' | 'onDoubt' | 'onNotice'>,
   signal: AbortSignal,
 ): Promise<GtidSet> {
   const { clock, logger, password, installation } = feed;
@@ -143,8 +143,7 @@ export async function feedServer(
   const executed = await executedOf(admin, progress);
   const lacking = ledger.purged.subtract(executed);
   if (!lacking.isEmpty) throw incomplete(`its snapshot lacks ${lacking}`);
-  for (const { gtid } of feed.given.filter((one) => GtidSet.parse(one.gtid).isSubsetOf(executed)))
-    feed.onNotice(`The server has applied ${gtid} already, so the option for it has no effect.`);
+  feed.onStart(executed);
   if (feed.wanted.isSubsetOf(executed)) return executed;
   const { firstIndex, commitIndex } = log.status;
   const stopReports = clock.every(briefMs, () =>

@@ -14,11 +14,13 @@ import type { ImportTarget } from '../import/cluster-connection.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { writeClientScript } from '../up/client-script.ts';
 import { type CopyBackShell, copyBack, hasRestored, settleEarlierSwap } from './copy-back.ts';
+import type { DoubtKind } from './doubt-kinds.ts';
+import { acceptOptions } from './doubts.ts';
 import type { SearchWatch, WantedRestorePoint } from './find-restore-point.ts';
 import { foundCluster } from './found-cluster.ts';
 import type { ReadLaterLog } from './later-writes.ts';
 import { planFromStore, planText, type RestorePlan } from './plan-restore.ts';
-import type { Restoration, RestoreShell } from './restoration.ts';
+import type { Restoration, RestoreShell, RestoreSource } from './restoration.ts';
 import { restore, withDecisions } from './restoration.ts';
 import { type MySqlOptions, mergedOptions, optionSourcesText } from './restore-options.ts';
 import { briefMs } from './restore-progress.ts';
@@ -50,12 +52,14 @@ export interface RestoreOptions {
   readonly mysqlOptions: MySqlOptions;
   /** The values of `--replace` and `--skip`. */
   readonly decisions: readonly ReplayDecision[];
+  /** The values of `--accept`. */
+  readonly accepted?: readonly DoubtKind[];
   readonly port: number;
 }
 
 /** `binraft restore`: builds a standalone server with the cluster's data at a point in time. */
 export async function runRestore(
-  { store, point, use, mysqlOptions, decisions, port }: RestoreOptions,
+  { store, point, use, mysqlOptions, decisions, accepted = [], port }: RestoreOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -65,13 +69,9 @@ export async function runRestore(
     use.kind === 'copy-back' ? await settleEarlierSwap(swapShell(use, shell, signal)) : null;
   const dated = point.kind === 'to-time' ? { ...point, nowMs: shell.clock.wallMs() } : point;
   const plan = await planFromStore(store, dated, mysqlOptions, searchWatch(shell, signal));
-  const source = withDecisions(plan.source, decisions);
+  const source = { ...withDecisions(plan.source, decisions), accepted };
   terminal.line(planText(plan, point));
-  if (use.kind === 'dry-run') {
-    terminal.line(`MySQL series: ${source.mysqlSeries ?? 'not recorded'}`);
-    terminal.line(optionSourcesText(source.options));
-    return terminal.line('This was a dry run: nothing was written.');
-  }
+  if (use.kind === 'dry-run') return terminal.line(dryRunText(source));
   const { into } = use;
   if (use.kind === 'cluster') return await foundCluster(source, { into, port }, shell, signal);
 
@@ -81,7 +81,13 @@ export async function runRestore(
     const tables = distinct(use.tables.map((table) => storedTable(table, isLowerCase)));
     const gtids = source.wanted.toString();
     if (hasRestored(earlier, tables, gtids)) return;
-    await using restored = await restore(readable, { directory: into, port }, shell, signal);
+    // MySQL returns no rows from a damaged page, and the copy is compared with the whole table.
+    const used = {
+      ...readable,
+      usedTables: tables,
+      accepted: [...accepted, 'damaged-pages' as const],
+    };
+    await using restored = await restore(used, { directory: into, port }, shell, signal);
     const isNamed = point.kind === 'before' || point.kind === 'before-gtid';
     const request = {
       tables,
@@ -97,6 +103,17 @@ export async function runRestore(
   await using restored = await restore(readable, { directory: into, port }, shell, signal);
   terminal.line(usageText(restored, { into, port, isServing: use.kind === 'serve' }));
   if (use.kind === 'serve') await Promise.race([aborted(signal), restored.ended]);
+}
+
+function dryRunText({ mysqlSeries, options, doubtsFrom, starts }: RestoreSource): string {
+  return [
+    `MySQL series: ${mysqlSeries ?? 'not recorded'}`,
+    optionSourcesText(options),
+    ...(doubtsFrom?.(starts[0] ?? null) ?? []).map(
+      (doubt) => `The restore needs${acceptOptions([doubt])}: ${doubt.text}`,
+    ),
+    'This was a dry run: nothing was written.',
+  ].join('\n');
 }
 
 function swapShell(

@@ -1,5 +1,6 @@
 import { quoteName } from '../../base/quote-name.ts';
 import { canonicalDefinition } from '../../mysql-bridge/consistency/compare/core/canonical-definition.ts';
+import { comparableText } from '../../mysql-bridge/consistency/compare/core/definition-text.ts';
 import { readExactValues } from '../../mysql-bridge/consistency/compare/exact-values.ts';
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import {
@@ -137,7 +138,11 @@ export async function describeTable(
   );
   const rest = definition.replaceAll(foreignKeyLine, '').replace(head, 'CREATE TABLE `t`');
   const exact = await readExactValues(ask, table, definition);
-  return JSON.stringify([canonicalDefinition('table', rest).text, exact, keys.toSorted()]);
+  return JSON.stringify([
+    canonicalDefinition('table', comparableText('table', rest)).text,
+    exact,
+    keys.toSorted(),
+  ]);
 }
 
 /** Reads no rows, so it also works while the tables are locked. */

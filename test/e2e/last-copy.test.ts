@@ -59,14 +59,18 @@ test('marked data that lags and has an errant transaction can be rescued and rec
   const port = ['--port', String(basePort + 50)];
   const config = join(nodes.directoryOf(primary), 'node.yaml');
   const recover = ['recover', nodes.directoryOf(replica)];
+  const rescue = ['rescue', '--config', config, ...port];
+  const accept = ['--accept', 'suspect-data'];
+  const refusal = { status: 1, output: expect.stringContaining(accept.join(' ')) };
 
-  const rescued = await whileRunning(['rescue', '--config', config, ...port], /Ctrl-C/, () =>
-    Promise.resolve(),
-  );
+  expect(await runCommand(rescue)).toEqual(refusal);
+  const rescued = await whileRunning([...rescue, ...accept], /Ctrl-C/, () => Promise.resolve());
   const planned = await mustSucceed([...recover, '--plan']);
   const [, plan = ''] = /--apply (\w+)/.exec(planned) ?? [];
   const into = join(nodes.directory, 'new');
-  const applied = await runCommand([...recover, '--apply', plan, '--into', into, ...port]);
+  const apply = [...recover, '--apply', plan, '--into', into, ...port];
+  expect(await runCommand(apply)).toEqual(refusal);
+  const applied = await runCommand([...apply, ...accept]);
 
   expect(rescued).toEqual({ status: 0, output: expect.stringContaining('marked for rebuild') });
   expect(planned).toMatch(/errant\s+transactions/);

@@ -135,7 +135,7 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
 
   const output = await mustSucceed([
     ...['restore', backup, '--into', join(directory, 'then'), '--before-gtid', gtid],
-    ...['--copy-back', 'shop.orders', '--copy-back', 'shop.Köln ?'],
+    ...['--copy-back', 'shop.orders', '--copy-back', 'shop.Köln ?', '--yes'],
     ...['--port', String(basePort + 50), ...admin],
   ]);
 
@@ -144,6 +144,7 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
       `Stops before: +DELETE shop.orders \\(2 rows\\)\n.* [+-]\\d\\d:\\d\\d, GTID ${gtid}\n`,
     ),
   );
+  expect(output).toContain('The swap undoes 1 later transaction on shop.orders');
   expect(await contents()).toEqual(original);
   const [, kept = ''] = /is kept as (\w+)\.orders/.exec(output) ?? [];
   expect(await rowsOf(`SELECT id FROM ${kept}.orders ORDER BY id`)).toEqual([

@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import type { ClusterChecksums } from '../../cli/backup/cluster-checksums.ts';
 import { compareAtEach } from '../../cli/backup/prove.ts';
-import { restore } from '../../cli/restore/restoration.ts';
-import type { MySqlOptions } from '../../cli/restore/restore-options.ts';
+import { type RestoreSource, restore } from '../../cli/restore/restoration.ts';
+import type { MySqlOptions, OptionSources } from '../../cli/restore/restore-options.ts';
 import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import { currentRowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
 import { BackupWriter } from '../../node/backup/backup-writer.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
@@ -47,7 +48,8 @@ async function portPair(): Promise<number> {
 async function restoreInto(
   name: string,
   { ledger, raft }: TestSource,
-  { known = {}, given = {} }: { readonly known?: MySqlOptions; readonly given?: MySqlOptions },
+  { known = {}, given = {} }: Partial<OptionSources>,
+  more: Partial<RestoreSource> = {},
 ): Promise<void> {
   const restored = await restore(
     {
@@ -59,6 +61,7 @@ async function restoreInto(
       wanted: ledger.committed,
       open: vi.fn(),
       logFrom: () => raft,
+      ...more,
     },
     { directory: join(scratch, name), port: await portPair() },
     {
@@ -84,6 +87,42 @@ test('a restore gets the option that an account needs, or says how to give it', 
     '--mysql-option mysql_native_password=ON',
   );
   await restoreInto('old', log, { given });
+});
+
+test('doubts about restored tables are refused on every run, until they are accepted', async () => {
+  // No leader has added the time zone to this log, as in a backup of version 0.7.0.
+  await using log =
+    await logOf(`CREATE DATABASE d; USE d; CREATE TABLE plain (n INT, m INT AS (n + 1));
+    CREATE TABLE thirds (n INT PRIMARY KEY, v TEXT AS (n / 3) STORED);
+    CREATE TABLE visit (at TIMESTAMP NULL, INDEX ((DATE(at))));
+    BEGIN; INSERT INTO thirds (n) VALUES (1); INSERT INTO visit VALUES (NULL), (NOW()); COMMIT`);
+  const attempt = (more: Partial<RestoreSource>, known: MySqlOptions | null = null) =>
+    restoreInto('doubts', log, { known }, more);
+  const accepted = ['guessed-rows'] as const;
+
+  await expect(attempt({})).rejects.toThrow(
+    /d.visit .*d.thirds .*--accept guessed-rows --accept unc/s,
+  );
+  await expect(attempt({}, {})).rejects.toThrow(/d.visit .*with --accept guessed-rows$/s);
+  await expect(
+    attempt({ accepted, optionsChangedAfter: () => ['div_precision_increment'] }, {}),
+  ).rejects.toThrow(
+    'd.thirds has values that depend on div_precision_increment, which was changed',
+  );
+  await attempt({ usedTables: [{ schema: 'd', name: 'plain' }] });
+  await attempt({ accepted: [...accepted, 'uncertain-options'] });
+});
+
+test('--skip is refused for a transaction that the directory has applied without it', async () => {
+  await using log = await logOf('CREATE DATABASE d; CREATE DATABASE e');
+  const gtid = log.ledger.committed.toString().replace(/:.*-/, ':');
+  const given = [parseDecision(gtid, null)];
+  const skipping = { given, decisions: given };
+
+  await restoreInto('skipped', log, {}, skipping);
+  await restoreInto('skipped', log, {}, skipping);
+  await restoreInto('applied', log, {});
+  await expect(restoreInto('applied', log, {}, skipping)).rejects.toThrow('give a new directory');
 });
 
 test('a transaction of 32 MiB is restored from a log that is read at 2 MiB/s', async () => {

@@ -197,7 +197,8 @@ export class FedTransaction {
     await this.#sendAll(this.#rewriter.rewrite(read));
     const isMisfit = unverified.length > 0 && answer?.hasMisfit;
     const cause = isCareful || isMisfit ? 'trouble' : 'inference';
-    await this.#compare(head, { cause, conditions: guessed.conditions });
+    const isUnproven = isMisfit === true;
+    await this.#compare(head, { cause, isUnproven, conditions: guessed.conditions });
   }
 
   async #sendAll(events: RowEvents): Promise<void> {
@@ -256,7 +257,13 @@ export class FedTransaction {
     const guessed = new GuessedRows(head.table);
     guessed.addRows(rows, 0, rows.count);
     const { conditions } = guessed;
-    await this.#compare(head, { cause: 'index', conditions, entries: { indexes, zone } });
+    const isUnproven = loggedZoneOf(this.#status) === null;
+    await this.#compare(head, {
+      cause: 'index',
+      isUnproven,
+      conditions,
+      entries: { indexes, zone },
+    });
   }
 
   /** Rows that are not read have no known keys, so a guess has their whole table compared. */

@@ -14,6 +14,8 @@ export interface RowGuess {
    * `inference`: nothing speaks against the result. `index`: only index entries are uncertain.
    */
   readonly cause: 'trouble' | 'inference' | 'index';
+  /** Only another server can tell whether it is right. The log decides all other guesses. */
+  readonly isUnproven?: boolean;
   /** SQL conditions that find the rows by an index; null stands for the whole table. */
   readonly conditions: readonly string[] | null;
   /** The functional indexes that depend on the time zone, and the zone that the rows got. */

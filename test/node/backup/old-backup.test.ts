@@ -103,6 +103,7 @@ test('an older snapshot and its log stand in for a damaged one', async () => {
     account: { user: 'binraft', password: 'secret' },
     version: manifest.mysqlVersion,
     terminal,
+    onDoubt: vi.fn(),
     signal: new AbortController().signal,
   });
 

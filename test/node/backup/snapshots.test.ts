@@ -185,7 +185,7 @@ test('verify and list promise no restore, and name what is known to prevent one'
   const newTerminal = () => ({ hasColours: false, line: vi.fn(), progress: vi.fn() });
   const [verifying, listing] = [newTerminal(), newTerminal()];
 
-  expect(await runVerify(store, { terminal: verifying })).toBe(0);
+  expect(await runVerify(store, { terminal: verifying })).toBe(1);
   await runList(store, { isJson: false }, { terminal: listing });
 
   for (const { line } of [verifying, listing]) {

@@ -14,9 +14,9 @@ test.for([
 });
 
 test('a name is put in lower case only for a server that stores it so', () => {
-  const typed = { schema: 'Shop', name: 'İΣ' };
+  const typed = { schema: 'Shop', name: 'İΣẞ' };
 
   expect(storedTable(typed, false)).toEqual(typed);
-  expect(storedTable(typed, true)).toEqual({ schema: 'shop', name: 'iσ' });
+  expect(storedTable(typed, true)).toEqual({ schema: 'shop', name: 'iσẞ' });
   expect(storedTable({ ...typed, name: null }, true)).toEqual({ schema: 'shop', name: null });
 });
