@@ -1,5 +1,5 @@
 import { aborted } from '../../base/aborted.ts';
-import { absenceMsAfter } from '../../base/absence.ts';
+import { absenceMsAfter, absenceMsMax } from '../../base/absence.ts';
 import { AssertionFailure } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { crc32 } from '../../base/crc32.ts';
@@ -124,7 +124,7 @@ export class LogCopy {
     return {
       backup: this.#open?.writer.backup ?? null,
       completeUntil: this.#completeUntil,
-      failure: this.#failure,
+      failure: this.#options.store.waitText?.() ?? this.#failure,
       retentionHold: this.#open?.maintenance.retentionHold ?? null,
       nowMs: this.#time.nowMs,
     };
@@ -155,7 +155,7 @@ export class LogCopy {
   /**
    * Whether the lease's holder has done this command's work. If not, prints that this one waits.
    */
-  #isServedBy({ target, runsOn, index }: BackupReport, wanted: number): boolean {
+  #isServedBy({ target, runsOn, index, failure }: BackupReport, wanted: number): boolean {
     const { clock, terminal } = this.#shell;
     const running = `a backup to ${target} is running on ${runsOn}`;
     if (!this.#options.isFollowed && index >= wanted) {
@@ -164,7 +164,8 @@ export class LogCopy {
     }
     if (index !== this.#holderIndex) this.#progressedAtMs = clock.monotonicMs();
     this.#holderIndex = index;
-    this.#recordFailures([running]);
+    // A holder that reports a failure may be waiting for the store.
+    this.#recordFailures([running], failure === null ? stallTimeoutMs : absenceMsMax);
     return false;
   }
 
@@ -322,14 +323,14 @@ export class LogCopy {
   }
 
   /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
-  #recordFailures(failures: readonly unknown[]): undefined {
+  #recordFailures(failures: readonly unknown[], waitMsMin = stallTimeoutMs): undefined {
     const isUnauthorized = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
     const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
     if (!this.#wasAuthorized && failures.length > 0 && isUnauthorized) throw failure;
     this.#failure = messageOf(failure ?? 'no node sends its log');
     this.#print(`waiting: ${this.#failure}`);
     const { clock } = this.#shell;
-    const waitMs = Math.max(stallTimeoutMs, absenceMsAfter(this.#progressedAtMs - this.#begunMs));
+    const waitMs = Math.max(waitMsMin, absenceMsAfter(this.#progressedAtMs - this.#begunMs));
     if (clock.monotonicMs() - this.#progressedAtMs > waitMs && !this.#options.isFollowed)
       throw new BackupError(
         'BACKUP_INTERRUPTED',
@@ -397,10 +398,11 @@ export class LogCopy {
     const first = Math.max(node.firstIndex, writer.ledger.settled.index);
     for await (const frames of readNodeLog(node, { first, isFollowed, clock }, signal)) {
       this.#print(`copying the log of ${node.id}`);
-      this.#progressedAtMs = clock.monotonicMs();
       this.#wasAuthorized = true;
       this.#failure = null;
       for (const frame of frames) if (await this.#take(frame, writer)) return true;
+      // The time that the store has taken is not held against the nodes.
+      this.#progressedAtMs = clock.monotonicMs();
     }
     return false;
   }
@@ -419,13 +421,14 @@ export class LogCopy {
     const nowMs = this.#shell.clock.monotonicMs();
     const { isFollowed } = this.#options;
     if (isFollowed && nowMs - this.#savedMs < saveMs) return false;
-    this.#savedMs = nowMs;
     // The sender's clock may be ahead, and the backup must not claim a time that has yet to come.
     const atMs = Math.min(frame.mark.atMs, this.#time.nowMs);
     const hasClockMoved = Math.abs(atMs - nowMs - this.#markOffsetMs) > clockStepMsMin;
     // Requests to an object store cost money, so an idle cluster causes none.
     const isIdle = isFollowed && writer.isSaved && this.#completeUntil !== null && !hasClockMoved;
     if (!(isIdle && isUrl(this.#options.store.location))) await writer.save(atMs);
+    // If a slow save counted from its start, each watermark that it has held up would cause another.
+    this.#savedMs = this.#shell.clock.monotonicMs();
     this.#markOffsetMs = atMs - nowMs;
     this.#completeUntil = new Date(atMs).toISOString();
     this.#open?.maintenance.caughtUp();
