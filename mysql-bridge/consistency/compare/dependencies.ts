@@ -31,7 +31,7 @@ async function othersOf(
   if (kind === 'view') return await sourcesOf(ask, { schema, name });
   if (kind === 'trigger') {
     const [row] = await ask(`SELECT EVENT_OBJECT_TABLE AS name FROM information_schema.TRIGGERS
-      WHERE TRIGGER_SCHEMA = ${nameSql(schema)} AND TRIGGER_NAME = ${nameSql(name, 'general_ci')}`);
+      WHERE TRIGGER_SCHEMA = ${nameSql(schema)} AND TRIGGER_NAME = ${nameSql(name)}`);
     return row && [{ schema, name: textOf(row, 'name') }];
   }
   if (kind !== 'table') return [];
@@ -63,7 +63,7 @@ async function sourcesOf(ask: SqlAsk, view: TableName): Promise<readonly TableNa
   return [...found.values()].slice(1);
 }
 
-/** In the collation of the index on such names. */
-function nameSql(name: string, collation = 'bin'): string {
-  return `CONVERT(${textSql(name)} USING utf8) COLLATE utf8_${collation}`;
+/** The collation is left to the column, where it depends on `lower_case_table_names`. */
+function nameSql(name: string): string {
+  return `CONVERT(${textSql(name)} USING utf8)`;
 }
