@@ -15,6 +15,7 @@ export type FirstSettings = {
 export function firstSettings(sizes: NodeSizes | null): FirstSettings {
   const statistics = sizes !== null && sizes.bufferPoolMiB >= statisticsPoolMiBMin;
   return {
+    // It is the default, but not that of version 0.7.0, to which the cluster may be rolled back.
     admin: { openReads: 'loopback' },
     mysql: { timeZones: true, ...(statistics && { statistics }) },
   };

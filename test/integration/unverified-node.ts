@@ -5,6 +5,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { scaledDeadline } from '../../base/deadline.ts';
 import { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import {
   authorityCertificate,
@@ -95,7 +96,7 @@ async function report(what: string, line: string): Promise<void> {
     execFile(
       nsenter,
       [...there, 'env', ...variables, ...command],
-      { cwd: directory.path },
+      { cwd: directory.path, timeout: scaledDeadline(10_000) },
       (_error, _output, printed) => resolve(printed),
     ),
   );
@@ -105,7 +106,7 @@ async function report(what: string, line: string): Promise<void> {
 const [admin, sql] = [`--admin ${host}:7105`, `--cluster ${host}:7101`];
 show(signers.cluster, host);
 for (const line of [
-  ...['status', 'install-once', 'backup target'].map((name) => `${name} ${admin}`),
+  ...['status', 'install-once shop', 'backup target'].map((name) => `${name} ${admin}`),
   ...['bench', 'fault-test'].map((name) => `${name} ${sql}`),
   `changes --nodes ${host}:7101`,
 ])
