@@ -1,26 +1,27 @@
 import { readFile } from 'node:fs/promises';
-import type { Clock } from '../../base/clock.ts';
 import { replaceFile } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { parseCursor } from '../../node/changes/cursor.ts';
 import { ChangesError } from '../../node/changes/errors.ts';
 
-const saveMs = 1000;
-
 /** Keeps the cursor of `binraft changes` between runs. Rejects with CHANGES_BAD_REQUEST. */
 export class CursorFile {
   readonly #path: string;
-  readonly #clock: Clock;
   #saved = '';
-  #savedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(path: string, clock: Clock) {
+  constructor(path: string) {
     this.#path = path;
-    this.#clock = clock;
+  }
+
+  /** The cursor to start with: that of the file, unless `given` is ahead. Either may be empty. */
+  async startFor(given: string): Promise<string> {
+    const kept = await this.#read();
+    if (kept === '' || given === '') return kept || given;
+    return parseCursor(kept).isSubsetOf(parseCursor(given)) ? given : kept;
   }
 
   /** Empty if the file does not exist yet. */
-  async read(): Promise<string> {
+  async #read(): Promise<string> {
     try {
       const cursor = (await readFile(this.#path, 'utf8')).trim();
       parseCursor(cursor);
@@ -31,11 +32,6 @@ export class CursorFile {
     }
   }
 
-  /** Each save syncs the disk, so most calls skip it. */
-  async saveIfDue(cursor: string): Promise<void> {
-    if (this.#clock.monotonicMs() - this.#savedMs >= saveMs) await this.save(cursor);
-  }
-
   async save(cursor: string): Promise<void> {
     if (cursor === this.#saved) return;
     try {
@@ -44,7 +40,6 @@ export class CursorFile {
       throw this.#failure('write', thrown);
     }
     this.#saved = cursor;
-    this.#savedMs = this.#clock.monotonicMs();
   }
 
   #failure(verb: string, cause: unknown): ChangesError {

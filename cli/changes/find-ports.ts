@@ -15,6 +15,7 @@ import { readAppAccount, readNodeConfig } from '../../node/config/config.ts';
 import { deriveServerId } from '../../node/identity/secrets.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';
 import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
+import { trustedNode } from '../client/node-trust.ts';
 
 export interface PortSearch {
   readonly admin: AdminAddress;
@@ -35,7 +36,9 @@ export interface FoundPorts {
 export async function findPorts({ admin, nodes, account }: PortSearch): Promise<FoundPorts> {
   if (nodes.length > 0) {
     if (account === null) throw needsPassword('--nodes needs a password');
-    const endpoints = nodes.map(({ host, port }) => endpointOf(host, port, admin.authority));
+    const endpoints = await Array.fromAsync(nodes, ({ host, port }) =>
+      endpointOf(host, port, admin.authority),
+    );
     const ports = { account, endpoints: () => Promise.resolve(endpoints) };
     return { binlog: ports, primary: ports };
   }
@@ -71,7 +74,7 @@ class KnownNodes {
   async endpoints(): Promise<readonly NodeEndpoint[]> {
     if (!this.#isFresh) await this.status();
     this.#isFresh = false;
-    return [...this.#nodes.values()].map(({ admin, port }) =>
+    return await Array.fromAsync([...this.#nodes.values()], ({ admin, port }) =>
       endpointOf(admin.host, port, admin.authority),
     );
   }
@@ -87,9 +90,9 @@ class KnownNodes {
     return null;
   }
 
-  readOnlyPortOf({ node, clusterId, ports }: NodeStatus): ReplicaPort | undefined {
+  async readOnlyPortOf({ node, clusterId, ports }: NodeStatus): Promise<ReplicaPort | undefined> {
     const admin = this.#nodes.get(node)?.admin;
-    const endpoint = admin && endpointOf(admin.host, ports.readOnly, admin.authority);
+    const endpoint = admin && (await endpointOf(admin.host, ports.readOnly, admin.authority));
     return endpoint && { endpoint, serverId: deriveServerId(clusterId, node) };
   }
 
@@ -105,10 +108,16 @@ class KnownNodes {
   }
 }
 
-function endpointOf(host: string, port: number, authority: string | undefined): NodeEndpoint {
-  if (authority !== undefined)
-    return { kind: 'tcp', host, port, tls: { ca: trustAnchors(authority, 'servers') } };
-  return { kind: 'tcp', host, port, tls: { rejectUnauthorized: false } };
+/** Rejects with NODE_UNVERIFIED. */
+async function endpointOf(
+  named: string,
+  port: number,
+  given: string | undefined,
+): Promise<NodeEndpoint> {
+  const { host, authority } = await trustedNode(named, given);
+  const tls =
+    authority === null ? { rejectUnauthorized: false } : { ca: trustAnchors(authority, 'servers') };
+  return { kind: 'tcp', host, port, tls };
 }
 
 async function accountsOfHost(

@@ -1,26 +1,29 @@
-import { addAbortListener } from 'node:events';
 import type { Writable } from 'node:stream';
-import { after, type Clock } from '../../base/clock.ts';
-import { codeOf, messageOf } from '../../base/errors.ts';
+import type { Clock } from '../../base/clock.ts';
+import { codeOf } from '../../base/errors.ts';
 import { visibleLine } from '../../base/visible-text.ts';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
 import { type ConsumerRequest, streamChanges } from '../../node/changes/change-stream.ts';
-import { ChangesError } from '../../node/changes/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { CommandSink } from './command-sink.ts';
 import { CursorFile } from './cursor-file.ts';
+import { deliverBatches } from './deliver-batches.ts';
+import type { EventSink } from './event-sink.ts';
 import { findPorts, type PortSearch } from './find-ports.ts';
+import { lastingSink, streamSink } from './output-sink.ts';
 
-/** After Ctrl-C the reader gets this long to take the current batch, so that it is not repeated. */
-const graceMs = 5000;
+const standardOutputDescriptor = 1;
 
 export interface PrintChangesOptions
   extends Omit<ConsumerRequest, 'eventBytesMax' | 'isGrouped'>,
     PortSearch {
   readonly cursorFile: string | null;
+  /** A shell command that gets the events, and confirms them with its exit status. */
+  readonly command?: string | undefined;
 }
 
 export interface PrintShell {
-  /** Gets the events, and nothing else. */
+  /** Standard output. It gets the events, and nothing else. */
   readonly output: Writable;
   /** Gets the messages for the operator. */
   readonly notices: Terminal;
@@ -32,10 +35,13 @@ export interface PrintShell {
  * `binraft changes`. Settles when the stream has ended, the signal aborts, or the reader leaves.
  */
 export async function printChanges(options: PrintChangesOptions, shell: PrintShell): Promise<void> {
-  const { notices, clock, signal } = shell;
-  const file = options.cursorFile === null ? null : new CursorFile(options.cursorFile, clock);
-  const cursor = options.cursor || ((await file?.read()) ?? '');
-  const batches = streamChanges(
+  const { notices, clock } = shell;
+  using sink = await sinkFor(options, shell.output);
+  const file = options.cursorFile === null ? null : new CursorFile(options.cursorFile);
+  const cursor = (await file?.startFor(options.cursor)) ?? options.cursor;
+  const leave = new AbortController();
+  const signal = AbortSignal.any([shell.signal, leave.signal]);
+  const stream = streamChanges(
     { ...options, cursor, eventBytesMax: Number.POSITIVE_INFINITY, isGrouped: false },
     {
       ...(await findPorts(options)),
@@ -45,48 +51,42 @@ export async function printChanges(options: PrintChangesOptions, shell: PrintShe
       onLeave: (address, reason) => notices.line(`${address}: ${reason}; trying again`),
     },
   );
+  let confirmed: string | null = null;
+  const onConfirmed = async (newest: string): Promise<void> => {
+    await file?.save(newest);
+    if (confirmed === null) notices.line(`Following the changes after ${newest}`);
+    confirmed = newest;
+  };
+  const batches = withWarningsShown(stream, notices);
   try {
-    await printBatches(batches, file, shell);
+    await deliverBatches(batches, { sink, onConfirmed, clock, signal });
   } catch (thrown) {
-    if (!signal.aborted && codeOf(thrown) !== 'EPIPE') throw thrown;
-  }
-}
-
-/** A cursor is kept only after its events were written. */
-async function printBatches(
-  batches: AsyncIterable<ChangeBatch>,
-  file: CursorFile | null,
-  shell: PrintShell,
-): Promise<void> {
-  const { notices } = shell;
-  let printed: string | null = null;
-  try {
-    for await (const { lines, cursor, warnings = [] } of batches) {
-      for (const warning of warnings) notices.line(`Warning: ${visibleLine(warning)}`);
-      if (lines.length > 0) await write(lines, shell);
-      if (cursor === null) continue;
-      if (printed === null) notices.line(`Following the changes after ${cursor}`);
-      printed = cursor;
-      shell.signal.throwIfAborted();
-      await file?.saveIfDue(cursor);
-    }
+    // The reader has not handled what was still in the pipe, so no cursor is known to be right.
+    if (codeOf(thrown) === 'EPIPE') confirmed = null;
+    else if (!shell.signal.aborted) throw thrown;
   } finally {
-    if (printed !== null && file !== null) await file.save(printed);
-    else if (printed !== null) notices.line(`To continue from here, give --after ${printed}`);
+    leave.abort();
+    batches.return().catch(() => undefined);
+    if (confirmed !== null && file === null)
+      notices.line(`To continue from here, give --after ${confirmed}`);
   }
 }
 
-/** Settles when the operating system has the text, so a reader that is slow holds the stream up. */
-async function write(lines: Buffer, { output, clock, signal }: PrintShell): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  let stopGrace = (): void => undefined;
-  using _listener = addAbortListener(signal, () => {
-    stopGrace = after(clock, graceMs, () => reject(signal.reason));
-  });
-  output.write(lines, (error) => {
-    if (!error) resolve();
-    else if (codeOf(error) === 'EPIPE') reject(error);
-    else reject(new ChangesError('CHANGES_BAD_REQUEST', `cannot print: ${messageOf(error)}`));
-  });
-  await promise.finally(() => stopGrace());
+async function sinkFor(
+  { command, cursorFile }: PrintChangesOptions,
+  output: Writable,
+): Promise<EventSink> {
+  if (command !== undefined) return new CommandSink(command);
+  if (cursorFile === null) return streamSink(output);
+  return await lastingSink(output, standardOutputDescriptor);
+}
+
+async function* withWarningsShown(
+  batches: AsyncIterable<ChangeBatch>,
+  notices: Terminal,
+): AsyncGenerator<ChangeBatch, void> {
+  for await (const batch of batches) {
+    for (const warning of batch.warnings ?? []) notices.line(`Warning: ${visibleLine(warning)}`);
+    yield batch;
+  }
 }

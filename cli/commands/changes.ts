@@ -15,6 +15,7 @@ interface ChangesArguments extends AskingArguments {
   readonly after?: string;
   readonly copy: boolean;
   readonly cursorFile?: string;
+  readonly exec?: string;
   readonly name?: string;
   readonly exit: boolean;
   readonly nodes?: PortSearch['nodes'];
@@ -33,6 +34,7 @@ export function addChanges(program: Command, { clock }: CommandShell): void {
     .option('--after <cursor>', 'continue after this cursor (default: start now)', notEmpty)
     .option('--copy', 'without a cursor, begin with all rows that the tables have', false)
     .option('--cursor-file <file>', 'keep the cursor in this file, and continue from it', notEmpty)
+    .option('--exec <command>', 'run this for each batch of events; status 0 confirms it', notEmpty)
     .option('--name <name>', 'make the nodes keep the log for this consumer while it is offline')
     .option('--exit', 'exit after everything that is committed now', false)
     .option('--nodes <host:port,...>', 'binlog ports to read (default: ask --admin)', addresses)
@@ -43,10 +45,7 @@ export function addChanges(program: Command, { clock }: CommandShell): void {
     )
     .option('--with-schema', 'debezium: add the Kafka Connect schema to each event')
     .option('--with-keys', 'debezium: begin each line with the key and a tab')
-    .option(
-      '--keep-going',
-      'only warn when rows change without events, as by a cascade on MySQL 8',
-    );
+    .option('--keep-going', 'only warn when changes are missing, as after a cascade on MySQL 8');
   withAdminOptions(command).action((tables: readonly string[], options: ChangesArguments) => {
     const { format, withSchema, withKeys } = options;
     if (format !== 'debezium' && (withSchema || withKeys))
@@ -72,6 +71,7 @@ async function run(
     keepsGoing: options.keepGoing === true,
     debezium: options.format === 'debezium' ? debeziumOptions(options) : undefined,
     cursorFile: cursorFile === undefined ? null : resolve(cursorFile),
+    command: options.exec,
     admin: askedAddress(options),
     nodes: options.nodes ?? [],
     account: passwordFile ? { user, password: readExactPassword(resolve(passwordFile)) } : null,

@@ -56,7 +56,7 @@ beforeAll(async () => {
   const nodes = site.nodes.map(({ ports }) => `localhost:${ports.binlog}`).join(',');
   const login = ['--user', 'administrator', '--password-file', path('administrator.password')];
   const source = ['--nodes', nodes, '--ca-file', path('ca.pem'), ...login];
-  const consumer = ['--name', 'main-job', '--cursor-file', path('cursor')];
+  const consumer = ['--name', 'main-job', '--cursor-file', path('cursor'), '--exec', 'cat'];
   stream = stack.use(RunningProgram.changes([table, ...source, ...consumer]));
   await stream.until(() => existsSync(path('cursor')), 'the change stream has begun');
 });

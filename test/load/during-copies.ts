@@ -152,6 +152,7 @@ async function changesAcrossRepair(): Promise<string> {
     table,
     ...source,
     '--name=stock',
+    '--exec=cat',
     '--cursor-file',
     cursor,
   ]);

@@ -18,7 +18,7 @@ export interface ReplicaPort {
 export interface ReplicaPorts {
   /** Null if it is not available. */
   status(): Promise<ClusterStatus | null>;
-  portOf(replica: NodeStatus): ReplicaPort | undefined;
+  portOf(replica: NodeStatus): Promise<ReplicaPort | undefined> | ReplicaPort | undefined;
 }
 
 const catchUpSecondsMax = scaledDeadline(10_000) / 1000;

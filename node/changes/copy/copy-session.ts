@@ -54,7 +54,9 @@ export class CopySession implements Disposable {
 
   private constructor({ host, port, tls }: NodeEndpoint, account: InternalAccount, clock: Clock) {
     this.#clock = clock;
-    this.#socket = connect({ host, port, lookup: lookupHost, noDelay: true });
+    // The driver compares a certificate with `_host`, which Node does not set for an IP address.
+    const socket = connect({ host, port, lookup: lookupHost, noDelay: true });
+    this.#socket = Object.assign(socket, { _host: host });
     this.#socket.once('connect', () => silentHosts.watch(this.#socket));
     this.#connection = createStreamingConnection({
       stream: this.#socket,
@@ -145,7 +147,7 @@ export class CopySession implements Disposable {
 function sslOf({ ca }: NonNullable<NodeEndpoint['tls']>): object {
   return ca === undefined
     ? { rejectUnauthorized: false }
-    : { ca: trustAnchors(String(ca), 'servers') };
+    : { ca: trustAnchors(String(ca), 'servers'), rejectUnauthorized: true, verifyIdentity: true };
 }
 
 function lost(reason: string): ChangesError {

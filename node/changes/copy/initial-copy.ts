@@ -97,7 +97,7 @@ async function openOnReplica(request: CopyRequest, access: CopyAccess): Promise<
   if (replicas === undefined) return null;
   const search = { status: replicas.status, isWanted: () => true, clock, signal };
   for (const replica of await findReadReplicas(search)) {
-    const port = replicas.portOf(replica);
+    const port = await replicas.portOf(replica);
     if (port === undefined) continue;
     const committed = await committedNow(access);
     const source: CopySource = {

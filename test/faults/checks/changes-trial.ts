@@ -56,7 +56,7 @@ export class ChangesTrial implements Disposable {
       process.execPath,
       [
         ...[main, 'changes', ...tables.keys(), '--copy', '--name', 'faults', '--nodes', nodes],
-        ...['--cursor-file', join(out, 'changes.cursor')],
+        ...['--cursor-file', join(out, 'changes.cursor'), '--exec', 'cat'],
         ...site.asking(site.nodes[0]?.id ?? ''),
       ],
       { stdio: ['ignore', 'pipe', 'pipe'] },

@@ -107,7 +107,7 @@ async function expectChange(kind: string, id: number): Promise<void> {
 async function printChanges(): Promise<void> {
   for (const [format, args] of Object.entries(formats)) {
     const file = join(cluster.directory, format);
-    const range = ['--copy', '--cursor-file', `${file}.cursor`, '--exit'];
+    const range = ['--copy', '--cursor-file', `${file}.cursor`, '--exec', 'cat', '--exit'];
     using command = RunningProgram.changes([
       'shop.kinds',
       '--admin',
