@@ -2,6 +2,7 @@ import type { CertificateNames } from '../../base/certificate-names.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import type { ConsumerGrants } from './grants.ts';
+import type { AccountRights, UserAtHost } from './read-rights.ts';
 import type { WayBack } from './way-back.ts';
 
 // Who a consumer is, and the rules by which it gets in and may stay.
@@ -15,11 +16,6 @@ export interface ConsumerCaller extends InternalAccount {
   readonly tls: { readonly certificate: CertificateNames | null } | null;
 }
 
-export interface UserAtHost {
-  readonly user: string;
-  readonly host: string;
-}
-
 /** The account that MySQL chose at a login, and the roles that it activated. */
 export interface ConsumerIdentity extends UserAtHost {
   readonly roles: readonly UserAtHost[];
@@ -31,6 +27,8 @@ export interface OpenAccess extends ConsumerGrants {
   readonly credentials: readonly string[];
   /** The server has `lower_case_table_names`. */
   readonly isLowerCase: boolean;
+  /** The rights behind `scope`. A primary of version 0.7.0 does not send them. */
+  readonly rights?: AccountRights;
   /** Only the account of an old server has it, after a cutover. */
   readonly wayBack?: WayBack | undefined;
 }

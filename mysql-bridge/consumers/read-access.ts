@@ -6,8 +6,9 @@ import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
 import { textOf } from '../server/control/server-facts.ts';
 import { MySqlServerError } from '../server/errors.ts';
-import type { ConsumerAccess, ConsumerIdentity, UserAtHost } from './consumer-access.ts';
+import type { ConsumerAccess, ConsumerIdentity } from './consumer-access.ts';
 import { parseGrants } from './grants.ts';
+import { readAccountRights, type UserAtHost } from './read-rights.ts';
 import { parseWayBack, wayBackSql, wayBackUser } from './way-back.ts';
 
 // Asks the node's own server about accounts. These functions reject if it does not answer.
@@ -15,6 +16,7 @@ import { parseWayBack, wayBackSql, wayBackUser } from './way-back.ts';
 const timeoutMs = scaledDeadline(2000);
 
 const accountSql = `SELECT account_locked AS locked, @@lower_case_table_names AS lower_case,
+    @@mandatory_roles AS mandatory,
     HEX(IFNULL(authentication_string, '')) AS password,
     HEX(IFNULL(User_attributes->>'$.additional_password', '')) AS retained,
     IF(User = '${wayBackUser}', ${wayBackSql}, NULL) AS way_back,
@@ -38,10 +40,12 @@ export async function readAccess(
   const roles = identity.roles.map(nameSql).join(', ');
   const sql = `SHOW GRANTS FOR ${nameSql(identity)}${roles && ` USING ${roles}`}`;
   try {
-    const lines = await connection.query(sql, { timeoutMs });
+    const ask = (text: string): Promise<readonly SqlRow[]> => connection.query(text, { timeoutMs });
+    const lines = await ask(sql);
     return {
       kind: 'open',
       ...parseGrants(lines.map((line) => String(Object.values(line)[0]))),
+      rights: await readAccountRights(ask, identity, textOf(row, 'mandatory')),
       credentials: credentialsOf(row),
       isLowerCase: Number(row['lower_case']) !== 0,
       wayBack: parseWayBack(row['way_back']),

@@ -1,3 +1,4 @@
+import { storedName } from '../formats/sql/table-names.ts';
 import type { SslDemand } from '../server/client/ssl-mode.ts';
 
 // After `binraft cutover`, the old server replicates from the binlog port, so that the move can be
@@ -61,7 +62,7 @@ export function swapSuffix(schema: string, moved: MovedSchemas): string {
 export function isMoved(schema: string, { kind, names, isLowerCase }: MovedSchemas): boolean {
   const [, side] = /^(?:restoring|replaced)_\d{17}_(moved|local)$/.exec(schema) ?? [];
   if (side !== undefined) return side === 'moved';
-  const isNamed = names.some((name) => (isLowerCase ? name.toLowerCase() : name) === schema);
+  const isNamed = names.some((name) => storedName(name, isLowerCase) === schema);
   return isNamed === (kind === 'only');
 }
 

@@ -1,4 +1,5 @@
 import { cutText } from '../../base/cut-text.ts';
+import type { AccountRights } from '../../mysql-bridge/consumers/read-rights.ts';
 import type { ReadScope } from '../../mysql-bridge/consumers/read-scope.ts';
 import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { isConsumerName } from '../../mysql-bridge/replication/source/consumer-position.ts';
@@ -7,13 +8,17 @@ import { CascadeWatch } from './cascades/cascade-watch.ts';
 import { readKeys } from './cascades/read-keys.ts';
 import type { ReplicaPorts } from './copy/copy-replica.ts';
 import { copyTables } from './copy/initial-copy.ts';
-import { missingTableWarnings } from './copy/missing-tables.ts';
+import { checkNames } from './copy/missing-tables.ts';
 import { parseCursor } from './cursor.ts';
 import { DebeziumFormat, type DebeziumOptions } from './debezium/debezium-format.ts';
 import { defaultFormat } from './envelope.ts';
 import { ChangesError } from './errors.ts';
 import { committedNow, type FollowedRange, followLog } from './follow-log.ts';
+import { GrantHistory } from './grants/grant-history.ts';
+import { GrantWatch, type KnownGrants } from './grants/grant-watch.ts';
+import { MissingChanges } from './missing-changes.ts';
 import type { NodePorts, TurnOptions } from './node-turns.ts';
+import { readAhead } from './read-ahead.ts';
 import { TableChoice } from './table-choice.ts';
 
 /** A consumer's request, before validation. */
@@ -35,7 +40,7 @@ export interface ConsumerRequest {
   /** Whether changes that can have no events give a warning. Otherwise they end the stream. */
   readonly keepsGoing: boolean;
   /** Asks for Debezium's format in place of the default one. */
-  readonly debezium?: Omit<DebeziumOptions, 'keepsGoing'> | undefined;
+  readonly debezium?: DebeziumOptions | undefined;
 }
 
 export interface ClusterAccess extends TurnOptions {
@@ -48,6 +53,15 @@ export interface ClusterAccess extends TurnOptions {
   readonly replicas?: ReplicaPorts | undefined;
   /** The tables that the consumer may read, if those are fewer than the accounts above may. */
   readonly scope?: ReadScope | null;
+  /** With a `scope`: tells since when the consumer may read them. */
+  readonly reader?: LimitedReader | undefined;
+}
+
+export interface LimitedReader {
+  /** They were read before the stream began. */
+  readonly rights: AccountRights;
+  /** The rights as the primary has them after this call. Rejects if the stream must end. */
+  confirm(): Promise<AccountRights>;
 }
 
 /** The stream of one consumer. Rejects with a ChangesError, or with the reason of the signal. */
@@ -61,30 +75,26 @@ export async function* streamChanges(
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
   const tables = new TableChoice(request.tables, false, cluster.scope);
-  const warnings: string[] = [];
-  const warn = (warning: string): void => void warnings.push(warning);
+  const missing = new MissingChanges(keepsGoing);
   const format =
-    debezium === undefined
-      ? defaultFormat(isGrouped)
-      : new DebeziumFormat({ ...debezium, keepsGoing }, warn);
-  const cascades = new CascadeWatch(keepsGoing ? warn : null);
+    debezium === undefined ? defaultFormat(isGrouped) : new DebeziumFormat(debezium, missing);
+  const hasCursor = request.cursor !== '';
   // An initial copy refuses a table that does not exist.
-  let areNamesChecked = request.wantsCopy && request.cursor === '';
-  for await (const batch of copyAndFollow(
-    request,
-    { tables, eventBytesMax, format, cascades },
-    cluster,
-  )) {
-    if (!areNamesChecked)
-      warnings.push(...(await missingTableWarnings(tables, cluster.primary, cluster.clock)));
+  let areNamesChecked = request.wantsCopy && !hasCursor;
+  const wanted = { tables, eventBytesMax, format };
+  for await (const batch of copyAndFollow(request, { ...wanted, missing }, cluster)) {
+    if (!areNamesChecked) await checkNames(tables, { ...cluster, hasCursor, missing });
     areNamesChecked = true;
-    yield { ...batch, warnings: warnings.splice(0) };
+    yield { ...batch, warnings: missing.takeWarnings() };
   }
 }
 
 async function* copyAndFollow(
   request: ConsumerRequest,
-  { cascades, ...wanted }: Required<Omit<FollowedRange, 'after' | 'until' | 'learnKeys'>>,
+  {
+    missing,
+    ...wanted
+  }: Required<Pick<FollowedRange, 'tables' | 'eventBytesMax' | 'format' | 'missing'>>,
   cluster: ClusterAccess,
 ): AsyncGenerator<ChangeBatch, void> {
   const access = { ...cluster, name: request.name };
@@ -99,10 +109,19 @@ async function* copyAndFollow(
     throw new ChangesError('CHANGES_ACCESS_DENIED', message);
   }
   const until = request.endsWhenCaughtUp ? await committedNow(access) : null;
-  const learnKeys = async (seen: GtidSet, tables: TableChoice): Promise<void> => {
-    cascades.isWaiting = true;
-    cascades.keys = await readKeys(seen, tables, access);
-    cascades.isWaiting = false;
+  const { reader } = cluster;
+  const grantsAfter = async (seen: GtidSet, rights: AccountRights): Promise<KnownGrants> => {
+    const ahead = await readAhead(seen, () => new GrantHistory(rights), access);
+    return { history: ahead.reader, point: ahead.point };
   };
-  yield* followLog({ ...wanted, after, until, cascades, learnKeys }, access);
+  const grants = reader && new GrantWatch(await grantsAfter(after, reader.rights), missing);
+  const cascades = new CascadeWatch(missing);
+  const learn: FollowedRange['learn'] = async (seen, facts) => {
+    if (facts.wanted === 'keys') {
+      cascades.isWaiting = true;
+      cascades.keys = await readKeys(seen, facts.tables, access);
+      cascades.isWaiting = false;
+    } else if (reader !== undefined) grants?.learn(await grantsAfter(seen, await reader.confirm()));
+  };
+  yield* followLog({ ...wanted, after, until, cascades, missing, grants, learn }, access);
 }

@@ -10,10 +10,9 @@ import { BinlogEvents } from './binlog-events.ts';
 import {
   ChangeDecoder,
   type ChangeDecoderOptions,
-  type KeysWanted,
+  type FactsWanted,
 } from './decode/change-decoder.ts';
 import { type NodeEndpoint, type NodePorts, NodeTurns, type TurnOptions } from './node-turns.ts';
-import type { TableChoice } from './table-choice.ts';
 
 /** How one consumer reads the binlog ports. */
 export interface LogAccess extends TurnOptions {
@@ -25,8 +24,8 @@ export interface LogAccess extends TurnOptions {
 export interface FollowedRange extends ChangeDecoderOptions {
   /** The stream ends when it has passed all of these transactions. Null: it never ends. */
   readonly until: GtidSet | null;
-  /** Gives `cascades` the foreign keys for the transactions after `seen`. */
-  readonly learnKeys?: (seen: GtidSet, tables: TableChoice) => Promise<void>;
+  /** Gives `cascades` or `grants` what it needs for the transactions after `seen`. */
+  readonly learn?: (seen: GtidSet, facts: FactsWanted) => Promise<void>;
 }
 
 const heartbeatPeriodMs = 1000;
@@ -78,7 +77,7 @@ async function* readDump(
     readonly decoder: ChangeDecoder;
     readonly turns: NodeTurns;
   },
-  { until, learnKeys }: FollowedRange,
+  { until, learn }: FollowedRange,
   { clock }: LogAccess,
 ): AsyncGenerator<ChangeBatch, void> {
   const { events, decoder, turns } = dump;
@@ -92,9 +91,9 @@ async function* readDump(
       sentMs = clock.monotonicMs();
     }
     for (const batch of batchesOf(arrived, decoder, isOver)) {
-      if ('keysFor' in batch) {
+      if ('wanted' in batch) {
         yield* decoder.flush();
-        await learnKeys?.(decoder.seen, batch.keysFor);
+        await learn?.(decoder.seen, batch);
         continue;
       }
       yield batch;
@@ -108,7 +107,7 @@ function* batchesOf(
   events: Iterable<Buffer>,
   decoder: ChangeDecoder,
   isOver: () => boolean,
-): Generator<ChangeBatch | KeysWanted, void> {
+): Generator<ChangeBatch | FactsWanted, void> {
   for (const event of events) {
     if (isOver()) break;
     yield* decoder.take(event);

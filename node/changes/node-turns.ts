@@ -132,6 +132,11 @@ function refusalOf(error: OperationalError): ChangesError | null {
       'the nodes no longer have the changes after this cursor. Discard what the consumer has built, and start with a new initial copy. To have the log kept, give the consumer a name, and raise snapshots.heldLogMiB if it had one';
     return new ChangesError('CHANGES_CURSOR_EXPIRED', message, error);
   }
+  if (error.message.includes('has a gap')) {
+    const message =
+      'the cursor is not a position in the log, because it lacks a transaction and has a later one; give one that the stream has sent, unchanged';
+    return new ChangesError('CHANGES_BAD_REQUEST', message, error);
+  }
   if (error.message.includes('same server_uuid')) {
     const message = 'another consumer has connected under the same name; give each its own name';
     return new ChangesError('CHANGES_NAME_TAKEN', message, error);

@@ -3,6 +3,7 @@ import {
   type TableTest,
   testOfScope,
 } from '../../mysql-bridge/consumers/read-scope.ts';
+import { parseWantedName, storedName } from '../../mysql-bridge/formats/sql/table-names.ts';
 import { ChangesError } from './errors.ts';
 
 /** The server's own schemas. `mysql` holds the hashes of passwords. */
@@ -21,6 +22,8 @@ type SchemaAndTable = readonly [schema: string, table: string];
 export class TableChoice {
   /** Each is `schema` or `schema.table`. None means all tables. */
   readonly names: readonly string[];
+  /** Each is a schema and a table, with a zero byte between them. */
+  readonly #readings: ReadonlySet<string>;
   readonly #isLowerCase: boolean;
   readonly #scope: ReadScope | null;
   readonly #isInScope: TableTest;
@@ -33,13 +36,14 @@ export class TableChoice {
     if (names.length > namesMax)
       throw badRequest(`${names.length} tables are named, and at most ${namesMax} may be`);
     for (const name of names) {
-      if (hiddenSchemas.includes(name.split('.')[0] ?? ''))
+      if (hiddenSchemas.includes(readingsOf(name)[0]?.[0] ?? ''))
         throw badRequest(`${name} belongs to the server itself, whose tables are never streamed`);
       if (/^$|^\.|\.\*?$/.test(name))
         throw badRequest(`${JSON.stringify(name)} is not a name: write schema.table, or schema`);
     }
     this.#isLowerCase = isLowerCase;
     this.names = names.map((name) => this.stored(name));
+    this.#readings = new Set(this.names.flatMap(readingsOf).map((one) => one.join('\0')));
     this.#scope = scope;
     this.#isInScope = scope === null ? () => true : testOfScope(scope);
   }
@@ -55,17 +59,23 @@ export class TableChoice {
 
   /** The name of a table or schema as the server stores it, which is how row events spell it. */
   stored(name: string): string {
-    if (!this.#isLowerCase) return name;
-    // MySQL converts each character by itself, and into one character.
-    return Array.from(name, (character) => character.toLowerCase().charAt(0)).join('');
+    return storedName(name, this.#isLowerCase);
   }
 
   /** Whether the consumer gets this table. An empty `table` stands for the whole schema. */
   has(schema: string, table: string): boolean {
     const { names } = this;
     const isAskedFor =
-      names.length === 0 || names.includes(schema) || names.includes(`${schema}.${table}`);
+      names.length === 0 ||
+      names.includes(schema) ||
+      this.#readings.has(`${schema}\0`) ||
+      this.namesTable(schema, table);
     return isAskedFor && this.mayRead(schema, table);
+  }
+
+  /** Whether the request names this table itself, and not only its schema. */
+  namesTable(schema: string, table: string): boolean {
+    return table !== '' && this.#readings.has(`${schema}\0${table}`);
   }
 
   /** Whether the consumer may read this table, even if it has not asked for it. */
@@ -84,7 +94,8 @@ export class TableChoice {
     const { schemas = [], tables = [] } = this.#scope ?? {};
     const granted = new Set([...schemas, ...tables.map(([schema]) => schema)]);
     return this.names.find(
-      (name) => !(granted.has(name) || readingsOf(name).some((one) => this.mayRead(...one))),
+      (name) =>
+        !(granted.has(plainName(name)) || readingsOf(name).some((one) => this.mayRead(...one))),
     );
   }
 
@@ -103,8 +114,16 @@ export class TableChoice {
   }
 }
 
-/** The name of a schema or a table may itself contain a dot. */
+/** The name without its quotes. */
+export function plainName(name: string): string {
+  const [schema, table] = readingsOf(name)[0] ?? [];
+  return table === '' ? `${schema}` : `${schema}.${table}`;
+}
+
+/** Without quotes, each dot can also be part of a name. */
 function readingsOf(name: string): readonly SchemaAndTable[] {
+  const wanted = parseWantedName(name);
+  if (wanted !== null) return [[wanted.schema, wanted.name ?? '']];
   const dots = Array.from(name.matchAll(/\./g), ({ index }) => index);
   if (dots.length === 0) return [[name, '']];
   return dots.map((at) => [name.slice(0, at), name.slice(at + 1)]);

@@ -58,7 +58,8 @@ test('copies under load, the cache and the watch go on through the death of the 
     table: 'shop.orders',
   });
   await workload.progress(50);
-  const args = ['shop.orders', '--copy', '--name', 'search', '--cursor-file', path('cursor')];
+  const consumer = ['--name', 'search', '--cursor-file', path('cursor'), '--exec', 'cat'];
+  const args = ['shop.orders', '--copy', ...consumer];
   using command = RunningProgram.changes([...args, '--admin', String(old.ports.admin)]);
   const addresses = [old.node, other.id].map((id) => `localhost:${grpcPortOf(id)}`);
   const cacheArgs = [example('cache.ts'), 'shop.products', cluster.directory, ...addresses];
@@ -216,7 +217,7 @@ test('gRPC refuses with a status and a code, and shows details only to the admin
 
   const first = client.follow({ name: 'twin' });
   const { cursor: after } = (await first.next()).value;
-  await client.follow({ name: 'twin', tables: ['none'] }).next();
+  await client.follow({ name: 'twin', tables: ['shop.notes'] }).next();
   const taken = await refusalOf(Array.fromAsync(first));
   expect(taken).toEqual([status.ALREADY_EXISTS, 'CHANGES_NAME_TAKEN']);
   await runAsApp(cluster, ["REPLACE INTO shop.notes VALUES (2, REPEAT('x', 1100000))"]);

@@ -175,6 +175,38 @@ test('gRPC gives the rows, the copy and the DDL only of tables that the account 
   expect(await wages.ended).toContain('has lost a role');
 });
 
+test('gRPC gives nothing from before a grant, or from after a revoke, at any node', async () => {
+  const { id, grpc } = await follower();
+  const grant = 'GRANT SELECT ON pay.staff TO late';
+  await run(
+    'CREATE TABLE pay.staff (id INT PRIMARY KEY, secret INT)',
+    `CREATE USER late IDENTIFIED BY '${password}'`,
+    'GRANT REPLICATION CLIENT ON *.* TO late',
+  );
+  using client = new GrpcClient(cluster.directory, grpc, { user: 'late', password });
+  const cursorNow = async (): Promise<string> =>
+    (await client.follow({ endWhenCaughtUp: true }).next()).value.cursor;
+  const tables = ['pay.staff'];
+  const early = await cursorNow();
+  await run('INSERT pay.staff VALUES (1, 42)', 'ALTER TABLE pay.staff DROP secret', grant);
+  const after = await cursorNow();
+  await run('INSERT pay.staff VALUES (2)', grant);
+  await cluster.settled();
+  await cluster.transfer(id);
+
+  await expect(tablesOf(client, { tables, after: early })).rejects.toThrow('ACCESS_DENIED');
+  expect(await tablesOf(client, { after: early })).toEqual(['staff']);
+  expect(await tablesOf(client, { tables, after })).toEqual(['staff']);
+
+  for (const later of [[grant], []]) {
+    const stream = client.follow({ tables });
+    await stream.next();
+    await run('REVOKE SELECT ON pay.staff FROM late', 'UPDATE pay.staff SET id = id + 2', ...later);
+    const reading = Array.fromAsync(stream, ({ events }) => expect(events).toEqual([]));
+    await expect(reading).rejects.toThrow('CHANGES_ACCESS_DENIED');
+  }
+});
+
 test.each([
   ['ALTER USER leaving ACCOUNT LOCK', 'was locked'],
   ['DROP USER leaving', 'was dropped'],

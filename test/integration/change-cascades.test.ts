@@ -31,10 +31,20 @@ beforeEach(async () => {
 });
 
 const deleteCustomer = 'DELETE FROM customer WHERE id = 1';
+const createLater =
+  'CREATE TABLE later (c INT, FOREIGN KEY (c) REFERENCES customer (id) ON DELETE CASCADE)';
 
 test.each([
   ['shop.orders', deleteCustomer, 'shop.orders'],
   ['shop.item', deleteCustomer, 'shop.item'],
+  ['shop.later', `${createLater}; ${deleteCustomer}`, 'shop.later'],
+  [
+    'shop.c',
+    `CREATE TABLE p (id INT PRIMARY KEY); CREATE TABLE c (p INT); INSERT INTO p VALUES (1), (2);
+     DELETE FROM p WHERE id = 2; INSERT INTO c VALUES (1);
+     ALTER TABLE c ADD FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE; DELETE FROM p`,
+    'shop.c',
+  ],
   ['shop', deleteCustomer, 'shop.orders, shop.item'],
   ['shop', "REPLACE INTO customer VALUES (1, 'c')", 'shop.orders, shop.item'],
   ['shop', 'UPDATE customer SET id = 3 WHERE id = 1', 'shop.orders'],
@@ -59,12 +69,19 @@ test.each([
   ['shop.note', deleteCustomer],
   ['shop.note', `${deleteCustomer}; DROP TABLE item; ALTER TABLE note ADD a INT`],
   ['shop.item', 'UPDATE customer SET id = 3 WHERE id = 1'],
+  ['shop.later', `${deleteCustomer}; ${createLater}`],
   ['shop', "UPDATE customer SET name = 'c'; INSERT INTO customer VALUES (3, 'c')"],
   ['shop', `SET foreign_key_checks = 0; ${deleteCustomer}; SET foreign_key_checks = 1`],
   ['shop.orders', `ALTER TABLE orders DROP FOREIGN KEY own; ${deleteCustomer}`],
 ])('the stream of %s goes on after %s', async (table, sql) => {
   await run(sql);
   expect(await missedTables({ tables: [table] })).toBeNull();
+});
+
+test("a stream in Debezium's format ends too", async () => {
+  await run(deleteCustomer);
+  const debezium = { layout: 'value', hasSchema: false } as const;
+  expect(await missedTables({ tables: ['shop.orders'], debezium })).toBe('shop.orders');
 });
 
 test('a running stream learns of a new key', async () => {

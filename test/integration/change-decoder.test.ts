@@ -4,10 +4,16 @@ import * as fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { encodeText, textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
+import { decisionStatement } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import { keptDataStatement } from '../../mysql-bridge/replication/replay/decisions/kept-data.ts';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
 import type { ConsumerRequest } from '../../node/changes/change-stream.ts';
 import { type ChangeEvent, type EventRow, parseEvent } from '../node/changes/change-event.ts';
-import { type ColumnKind, columnKinds } from '../node/changes/column-arbitraries.ts';
+import {
+  type ColumnKind,
+  columnKinds,
+  oddColumnKinds,
+} from '../node/changes/column-arbitraries.ts';
 import { startPlainPrimary } from '../node/changes/plain-primary.ts';
 import { plainStream, portsOf } from '../node/changes/plain-stream.ts';
 import { characterSetsOf, charactersOf } from '../node/changes/server-characters.ts';
@@ -80,6 +86,32 @@ test('events and the initial copy have the values of SELECT, across schema chang
     const inserted = (await eventsOf({ cursor })).slice(-3).map(({ after }) => after);
     const copied = await eventsOf({ wantsCopy: true, tables: ['shop.t'] });
     expect(copied.map(({ after }) => after)).toEqual(inserted);
+  });
+  await fc.assert(property, { numRuns: runs, endOnFailure: true });
+});
+
+test('the copy and the stream have the same bytes for any value of any type', async () => {
+  const usual = columnKinds({
+    characterSets: (await characterSetsOf(mysql.session)).map(({ name }) => name),
+    hasVectors: Number.parseInt(mysql.installation.version, 10) >= 9,
+  });
+  const column = oddColumnKinds(usual).chain(({ type, value }) =>
+    fc.array(value, { minLength: 3, maxLength: 3 }).map((values) => ({ type, values })),
+  );
+  const valuesOf = async (request: Partial<ConsumerRequest>): Promise<unknown> =>
+    Buffer.concat((await batchesOf(request)).map(({ lines }) => lines))
+      .toString('latin1')
+      .match(/"after":.*?,"source":\{"connector"/g)
+      ?.flatMap((image) => image.split(/,(?="c\d+":)/));
+  const property = fc.property(fc.array(column, { minLength: 25, maxLength: 25 }), async (all) => {
+    const named = all.map((one, at) => ({ ...one, name: `c${at}` }));
+    const definitions = named.map(({ name, type }) => `${name} ${type}`);
+    await run(`DROP TABLE IF EXISTS t; CREATE TABLE t (id INT PRIMARY KEY, ${definitions})`);
+    const cursor = await now();
+    await insertRows(named);
+    const logged = await valuesOf({ cursor });
+    expect(logged).toHaveLength(3 * 26);
+    expect(await valuesOf({ wantsCopy: true, tables: ['shop.t'] })).toEqual(logged);
   });
   await fc.assert(property, { numRuns: runs, endOnFailure: true });
 });
@@ -222,23 +254,59 @@ test.each(['utf8mb4', 'latin1'])('a consumer can run the DDL of its table (%s)',
   for (const ddl of statements) await run(ddl);
 });
 
-test('a name that stands for no table gives a warning, and a silent primary stops no stream', async () => {
+test('a name that stands for no table is refused unless it may be in the log, and a silent primary stops no stream', async () => {
   await run('CREATE TABLE named (a INT); CREATE VIEW viewed AS SELECT 1');
-  const warningsOf = async (tables: string[], primary = portsOf(mysql)): Promise<string> => {
-    const batches = await Array.fromAsync(plainStream(mysql, { tables }, { primary }));
+  const cursor = await now();
+  const warningsOf = async (
+    request: Partial<ConsumerRequest>,
+    primary = portsOf(mysql),
+  ): Promise<string> => {
+    const batches = await Array.fromAsync(plainStream(mysql, request, { primary }));
     return batches.flatMap(({ warnings = [] }) => warnings).join();
   };
-  expect(await warningsOf(['shop', 'shop.named'])).toBe('');
-  expect(await warningsOf(['shop.named', 'shop.Named', 'shop.viewed', "it's"])).toBe(
-    "there is no table or schema shop.Named, shop.viewed, it's at present",
-  );
-  expect(await warningsOf(['shop.n*'])).toContain('shop.n* at present. Wildcards are not');
+  expect(await warningsOf({ tables: ['shop', 'shop.named', '`shop`.`named`'] })).toBe('');
+  const absent = { tables: ['shop.named', "it's"] };
+  await expect(warningsOf(absent)).rejects.toMatchObject({ code: 'CHANGES_BAD_REQUEST' });
+  for (const accepted of [{ cursor }, { keepsGoing: true }])
+    expect(await warningsOf({ ...absent, ...accepted })).toBe(
+      "there is no table or schema it's at present",
+    );
+  const mistakes = { 'shop.Named': 'case', 'shop.viewed': 'A view', 'shop.n*': 'Wildcards' };
+  for (const [name, reason] of Object.entries(mistakes))
+    await expect(warningsOf({ cursor, tables: [name] })).rejects.toThrow(reason);
 
   await using silent = createServer((client) => client.on('error', () => undefined).resume());
   await once(silent.listen(0, '127.0.0.1'), 'listening');
   const silentPorts = portsOf(mysql, (silent.address() as AddressInfo).port);
-  expect(await warningsOf(['shop.named'], silentPorts)).toContain('shop.named was not checked');
+  expect(await warningsOf({ tables: ['shop.named'] }, silentPorts)).toContain(
+    'shop.named was not checked',
+  );
 });
+
+test('a name with dots is found with and without quotes', async () => {
+  await run('CREATE DATABASE `my.shop`; CREATE TABLE `my.shop`.`a``b` (a INT)');
+  const cursor = await now();
+  await run('INSERT INTO `my.shop`.`a``b` VALUES (1)');
+  for (const name of ['`my.shop`.`a``b`', '`my.shop`', 'my.shop.a`b', 'my.shop'])
+    for (const start of [{ cursor }, { wantsCopy: true }])
+      expect(await eventsOf({ ...start, tables: [name] }), name).toHaveLength(1);
+});
+
+test.each([
+  ['replay', decisionStatement({ gtid: 'a:1', statements: [] }), true],
+  ['repair --keep', keptDataStatement([{ schema: 'shop', name: 'named' }]), true],
+  ['repair --keep', keptDataStatement('all'), true],
+  ['repair --keep', keptDataStatement([{ schema: 'shop', name: 'other' }]), false],
+])(
+  'binraft %s ends the stream of a table that it may have changed (%#)',
+  async (name, sql, ends) => {
+    const request = { cursor: await now(), tables: ['shop.named'] };
+    await run(`${sql}; INSERT INTO named VALUES (1)`);
+    const outcome = await eventsOf(request).catch(String);
+    expect(outcome).toEqual(ends ? expect.stringContaining(name) : [expect.anything()]);
+    expect(await eventsOf({ ...request, keepsGoing: true })).toHaveLength(1);
+  },
+);
 
 test('a change has the same number whichever tables are chosen, and rolled-back rows have none', async () => {
   await run('CREATE TABLE a (id INT); CREATE TABLE b (id INT)');

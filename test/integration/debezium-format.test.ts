@@ -112,6 +112,7 @@ test('a table without a primary key has neither keys nor tombstones', async () =
 test.each([
   'TRUNCATE t',
   'ALTER TABLE t TRUNCATE PARTITION p0',
+  'ALTER TABLE t MODIFY a INT UNSIGNED',
   'DROP TABLE t; CREATE TABLE t (a INT)',
   'CREATE TABLE new (a INT); RENAME TABLE t TO old, new TO t',
 ])('the stream ends at %s, with a way past it', async (sql) => {
@@ -130,8 +131,8 @@ test.each([
   const all = await Array.fromAsync(streamOf({ cursor, keepsGoing: true }));
   expect(rowsOf(all)).toEqual([{ a: 1 }, { a: 2 }]);
   expect(all.flatMap(({ warnings = [] }) => warnings)).toEqual([
-    expect.stringContaining('may change values'),
-    expect.stringContaining('removes or replaces rows'),
+    expect.stringContaining('changes the definition'),
+    expect.stringMatching(/removes or replaces rows|may change values/),
   ]);
 });
 
@@ -142,6 +143,33 @@ test('the stream ends where a list partition loses the rows of a value', async (
     ALTER TABLE t REORGANIZE PARTITION p INTO (PARTITION p VALUES IN (1))`);
   expect(await recordsOf({ wantsCopy: true })).toHaveLength(1);
   await expect(recordsOf({ cursor })).rejects.toMatchObject({ code: 'CHANGES_ROWS_REMOVED' });
+});
+
+test.each([
+  ['ADD b INT', false],
+  ["ADD COLUMN b ENUM('not null') NULL DEFAULT NULL AFTER a, ADD INDEX (a)", false],
+  ['MODIFY s VARCHAR(99) NOT NULL, ALGORITHM = COPY', false],
+  ['CHANGE COLUMN s s TEXT, ALTER a SET DEFAULT 1', false],
+  ['CONVERT TO CHARACTER SET latin1', false],
+  ['ADD CONSTRAINT c CHECK (a IS NOT NULL), ENGINE = InnoDB', false],
+  ['ADD b INT NOT NULL', true],
+  ['ADD (b INT, c INT DEFAULT 5)', true],
+  ['ADD INDEX (a), ADD b INT AS (a + 1)', true],
+  ['MODIFY a DECIMAL(5, 1)', true],
+  ['CHANGE a a INT', true],
+  ['CONVERT TO CHARACTER SET binary', true],
+])('ALTER TABLE t %s ends the stream only if rows get other values: %s', async (clause, ends) => {
+  await createTable('a DECIMAL(5, 2), s VARCHAR(9)');
+  await run("INSERT INTO t VALUES (1.25, 'ä')");
+  const cursor = await now();
+  await run(
+    `SET @mode = @@sql_mode, sql_mode = DEFAULT; ALTER TABLE t ${clause}; SET sql_mode = @mode`,
+  );
+  const [copied] = rowsOf(await Array.fromAsync(streamOf({ wantsCopy: true })));
+  const values = Object.values(copied ?? {}).filter((value) => value !== null);
+  expect(values.join() !== '1.25,ä').toBe(ends);
+  const outcome = await recordsOf({ cursor }).catch(({ code }) => code);
+  expect(outcome).toEqual(ends ? 'CHANGES_ROWS_REMOVED' : []);
 });
 
 test('zero dates give one warning', async () => {

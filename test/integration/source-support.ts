@@ -92,6 +92,11 @@ export async function startSource(
     listen: { host: '127.0.0.1', port: 0 },
     accounts: [replicationAccount],
     internalUser: testAccount.user,
+    primary: {
+      endpoint: { kind: 'unix', path: formatFrom.server.socketPath },
+      loginTimeoutMs: 60_000,
+      readIndex: () => raft.readIndexOfLeader(),
+    },
     raft,
     ledger,
     formatDescription: () => formatDescription,

@@ -93,6 +93,10 @@ export class PausableFeed implements DumpLedger {
     return this.#ledger.firstIndexToSend(executed);
   }
 
+  hasGap(executed: GtidSet): Promise<boolean> {
+    return this.#ledger.hasGap(executed);
+  }
+
   caughtUpTo(index: LogIndex, options: { readonly signal: AbortSignal }): Promise<void> {
     return this.#ledger.caughtUpTo(index, options);
   }

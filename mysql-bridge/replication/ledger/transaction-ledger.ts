@@ -197,8 +197,17 @@ export class TransactionLedger {
     const mark = await this.#appliedMarkOf(executed);
     const missing = this.#lastMissing;
     if (missing?.mark !== mark) return null;
-    const later = executed.subtract(mark.committed);
-    return { gtid: missing.gtid, isGap: !later.subtract(this.errantOf(later)).isEmpty };
+    return { gtid: missing.gtid, isGap: this.#hasLater(executed, mark.committed) };
+  }
+
+  /** Whether `executed` lacks a transaction of the log, and has a later one. */
+  async hasGap(executed: GtidSet): Promise<boolean> {
+    return this.#hasLater(executed, (await this.#appliedMarkOf(executed)).committed);
+  }
+
+  #hasLater(executed: GtidSet, applied: GtidSet): boolean {
+    const later = executed.subtract(applied);
+    return !later.subtract(this.errantOf(later)).isEmpty;
   }
 
   /**

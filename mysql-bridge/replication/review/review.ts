@@ -14,6 +14,7 @@ import type { IntakeReview, ReviewVerdict } from '../intake/intake-review.ts';
 import { withInvoker, withZone } from '../replay/built-events.ts';
 import { withLoggedSql } from '../replay/statements/logged-sql.ts';
 import { columnGrantInquiry, emptyPasswordInquiry, routineCreatorInquiry } from './accounts.ts';
+import { addedRightsInquiry } from './added-rights.ts';
 import { numberingInquiry } from './numbering.ts';
 import { type Opening, readOpening, type StatementOpening } from './opening.ts';
 import { OwnLimits, type RestoreLimits } from './own-limits.ts';
@@ -131,6 +132,7 @@ export class Review implements IntakeReview {
   #takeStatement(opening: StatementOpening): Promise<ReviewVerdict> | null {
     const { statement } = opening;
     const evident = objectionToDdl(statement.list, characterSetOf(statement.sql.clientCollation));
+    const columnGrants = columnGrantInquiry(statement);
     const inquiries = [
       evident && (() => Promise.resolve(objection(evident))),
       numberingInquiry(statement, this.#orders),
@@ -140,7 +142,7 @@ export class Review implements IntakeReview {
       printedTableInquiry(statement, opening),
       eventZoneInquiry(statement),
       this.#limits.inquiry(statement, emptyPasswordInquiry(statement)),
-      columnGrantInquiry(statement),
+      opening.isCut ? columnGrants : addedRightsInquiry(statement, columnGrants),
       optional(routineCreatorInquiry(statement)),
     ].filter((inquiry) => inquiry !== null);
     this.#orders.takeStatement(statement);

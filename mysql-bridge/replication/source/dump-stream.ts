@@ -31,12 +31,14 @@ import {
   unknownPosition,
 } from './source-error.ts';
 import type { DumpRequest } from './source-session.ts';
+import { type FragmentedFate, fateIn } from './transaction-fate.ts';
 
 /** What a dump needs to know of the ledger. */
 export interface DumpLedger {
   readonly ledgerIndex: LogIndex;
   errantOf(executed: GtidSet): GtidSet;
   firstIndexToSend(executed: GtidSet): Promise<LogIndex>;
+  hasGap(executed: GtidSet): Promise<boolean>;
   onAdvance(listener: (ledgerIndex: LogIndex) => void): () => void;
   caughtUpTo(index: LogIndex, options: { readonly signal: AbortSignal }): Promise<void>;
 }
@@ -73,9 +75,6 @@ export type DumpEnd =
   /** Everything committed was sent, and the client did not want to wait for more. */
   | { readonly kind: 'end-of-log'; readonly sequence: number }
   | { readonly kind: 'refused'; readonly err: ErrPacket; readonly sequence: number };
-
-/** The outcome of a fragmented transaction: the index of its final fragment, if it has one. */
-type Fate = LogIndex | 'abandoned' | 'unfinished';
 
 /** Wire bytes are gathered up to this size, so that many small events are one write. */
 const writeBytesMax = 64 * 1024;
@@ -255,6 +254,10 @@ export class DumpStream {
     if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
     try {
       this.#nextIndex = await ledger.firstIndexToSend(executed);
+      // Such a cursor could hide a GRANT from the search for changes before it.
+      const isKept = this.#nextIndex >= log.status.firstIndex;
+      if (this.#isConsumer && isKept && (await ledger.hasGap(executed)))
+        return fatalDumpError('The cursor has a gap');
     } catch (thrown) {
       if (codeOf(thrown) !== 'LOG_STORE_COMPACTED') throw thrown;
       return transactionsPurged(log.status.firstIndex);
@@ -370,7 +373,7 @@ export class DumpStream {
    * fragments can still be abandoned. Nothing is sent before that fragment is committed, or a
    * replica could wait inside a transaction that never ends (G9).
    */
-  async #finalIndexOf(entry: Entry): Promise<Fate> {
+  async #finalIndexOf(entry: Entry): Promise<FragmentedFate> {
     const { log, ledger, signal } = this.#options;
     const found = await probeFinalFragment(log, entry, ledger.ledgerIndex);
     if (found !== null) return found.finalIndex;
@@ -472,16 +475,6 @@ export class DumpStream {
     await Promise.all(writes.map((bytes) => this.#options.sink.write(bytes)));
     this.#writes -= 1;
   }
-}
-
-/** The outcome, within these entries, of the transaction that begins at `firstIndex`. */
-function fateIn(entries: readonly Entry[], scan: TransactionScan, firstIndex: LogIndex): Fate {
-  for (const entry of entries) {
-    const transaction = scan.take(entry);
-    if (transaction?.firstIndex === firstIndex) return entry.index;
-    if (scan.openFrom !== firstIndex) return 'abandoned';
-  }
-  return 'unfinished';
 }
 
 /**

@@ -10,7 +10,7 @@ import {
 } from '../../../mysql-bridge/formats/rows/rows-event.ts';
 import type { TableMap } from '../../../mysql-bridge/formats/rows/table-map.ts';
 import { nameOf } from '../../../mysql-bridge/formats/sql/table-sql.ts';
-import { ChangesError } from '../errors.ts';
+import type { MissingChanges } from '../missing-changes.ts';
 import type { TableChoice } from '../table-choice.ts';
 import type { CascadePaths, ParentChange } from './cascade-paths.ts';
 
@@ -23,6 +23,8 @@ export interface KnownKeys {
    * pass. Each name has the last such statement.
    */
   readonly doubts: ReadonlyMap<string, Gtid>;
+  /** The chosen tables that a statement before `point` creates, which had no rows until then. */
+  readonly births: ReadonlyMap<string, Gtid>;
 }
 
 /** A delete or an update. */
@@ -74,12 +76,11 @@ export class CascadeWatch {
   keys: KnownKeys | 'unreadable' | null = null;
   /** Whether the keys were needed, and have not arrived. */
   isWaiting = false;
-  readonly #warn: ((warning: string) => void) | null;
+  readonly #missing: MissingChanges;
   readonly #warned = new Set<string>();
 
-  /** With `warn`, the consumer has accepted that such changes are missing. */
-  constructor(warn: ((warning: string) => void) | null) {
-    this.#warn = warn;
+  constructor(missing: MissingChanges) {
+    this.#missing = missing;
   }
 
   takeStatement(id: Gtid, statement: Uint8Array): void {
@@ -110,7 +111,11 @@ export class CascadeWatch {
     }
     const reached = keys.paths
       .reachedFrom(event.map, change)
-      .filter(({ schema, name }) => choice.has(schema, name));
+      .filter(({ schema, name }) => choice.has(schema, name))
+      .filter((table) => {
+        const birth = keys.births.get(nameOf(table));
+        return birth === undefined || event.seen.has(birth);
+      });
     const doubtful = [...keys.doubts].flatMap(([name, until]) =>
       event.seen.has(until) ? [] : name,
     );
@@ -124,14 +129,10 @@ export class CascadeWatch {
     const all = names.join(', ');
     const list = all.length > listedCharactersMax ? `${cutText(all, listedCharactersMax)}…` : all;
     const problem = `transaction ${formatGtid(id)}: a foreign key may have deleted or changed rows of ${list}, and MySQL logs such rows only from version 9.6 on${reason}`;
-    if (this.#warn === null) {
-      const advice =
-        'Start with a new initial copy, or accept that such changes are missing with --keep-going (keep_going in gRPC)';
-      throw new ChangesError('CHANGES_ROWS_REMOVED', `${problem}. ${advice}`);
-    }
+    const advice = 'Start with a new initial copy';
+    this.#missing.report({ code: 'CHANGES_ROWS_REMOVED', problem, advice });
     if (this.#warned.size > warnedMax) this.#warned.clear();
     for (const name of names) this.#warned.add(name);
-    this.#warn(problem);
   }
 }
 

@@ -1,22 +1,17 @@
 import { addAbortListener } from 'node:events';
-import { decodeEventHeader } from '../../../mysql-bridge/formats/binlog/event-header.ts';
 import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
 import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import {
-  headBytesOf,
-  TransactionBoundaries,
-} from '../../../mysql-bridge/formats/binlog/transaction-boundary.ts';
 import { readDdl } from '../../../mysql-bridge/formats/sql/ddl-objects.ts';
 import { nameOf, type TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { readLoggedSql } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
-import { BinlogEvents } from '../binlog-events.ts';
 import { CopySession } from '../copy/copy-session.ts';
 import { cursorText } from '../cursor.ts';
 import { tokensOf } from '../decode/statements.ts';
 import { ChangesError } from '../errors.ts';
-import { closeOnAbort, committedNow, type LogAccess, openDump } from '../follow-log.ts';
+import type { LogAccess } from '../follow-log.ts';
 import { type NodeEndpoint, type NodePorts, NodeTurns } from '../node-turns.ts';
+import { type EventAhead, readAhead } from '../read-ahead.ts';
 import type { TableChoice } from '../table-choice.ts';
 import { CascadePaths, type CascadingKey } from './cascade-paths.ts';
 import { type KnownKeys, mayChangeKeys } from './cascade-watch.ts';
@@ -59,13 +54,9 @@ export async function readKeys(
     askPrimary(endpoint, seen, { ...access, primary }),
   );
   if (keys === null) return 'unreadable';
-  // A second connection under the consumer's name would end its stream.
-  const unnamed = { ...access, name: '' };
-  const known = { paths: new CascadePaths(keys), point: await committedNow(unnamed) };
-  const doubts = await new NodeTurns(access.binlog, access).untilDone((endpoint) =>
-    findDoubts(endpoint, { ...known, seen, choice }, unnamed),
-  );
-  return { ...known, doubts };
+  const paths = new CascadePaths(keys);
+  const { reader, point } = await readAhead(seen, () => new KeyChanges(paths, choice), access);
+  return { paths, point, doubts: reader.doubts, births: reader.births };
 }
 
 /** Null if the account cannot see all keys. */
@@ -103,62 +94,45 @@ function keyOf(row: readonly string[]): CascadingKey {
   };
 }
 
-interface DoubtSearch extends Omit<KnownKeys, 'doubts'> {
-  readonly seen: GtidSet;
-  readonly choice: TableChoice;
-}
+/** Finds the statements before which the keys of chosen tables were other than they are now. */
+class KeyChanges {
+  readonly doubts = new Map<string, Gtid>();
+  readonly births = new Map<string, Gtid>();
+  readonly #paths: CascadePaths;
+  readonly #choice: TableChoice;
 
-async function findDoubts(
-  endpoint: NodeEndpoint,
-  search: DoubtSearch,
-  access: LogAccess,
-): Promise<KnownKeys['doubts']> {
-  const doubts = new Map<string, Gtid>();
-  await using client = await openDump(endpoint, access);
-  using _closer = closeOnAbort(client, access.signal);
-  const events = new BinlogEvents(client, search.seen, access.clock);
-  for await (const { id, event } of statementsUntil(search, events))
-    for (const name of doubtfulAfter(event, search))
-      doubts.set(doubts.size < doubtsMax ? name : 'other tables', id);
-  return doubts;
-}
-
-/** The statements in the log from the stream's position up to the point of the keys. */
-async function* statementsUntil(
-  { seen, point }: DoubtSearch,
-  events: BinlogEvents,
-): AsyncGenerator<{ readonly id: Gtid; readonly event: Buffer }> {
-  const passed = seen.clone();
-  const boundaries = new TransactionBoundaries();
-  let id: Gtid | null = null;
-  while (!point.isSubsetOf(passed)) {
-    for (const event of await events.next()) {
-      const header = decodeEventHeader(event);
-      const boundary = boundaries.take(header, event.subarray(0, headBytesOf(header)));
-      if (boundary.kind === 'begin') id = boundary.event.gtid;
-      if (boundary.kind !== 'end' || id === null) continue;
-      passed.add(id);
-      if (header.type === EventType.query) yield { id, event };
-    }
+  constructor(paths: CascadePaths, choice: TableChoice) {
+    this.#paths = paths;
+    this.#choice = choice;
   }
-}
 
-/** The chosen tables to which a cascade may have led before this statement, and no longer does. */
-function doubtfulAfter(event: Buffer, { paths, choice }: DoubtSearch): readonly string[] {
-  if (!mayChangeKeys(event)) return [];
-  const statement = readLoggedSql(event);
-  const tokens = tokensOf(statement, choice);
-  const { verb, kind, items = [] } = readDdl(tokens, choice.stored(statement.schema)) ?? {};
-  const isKeyChange =
-    verb === 'alter'
-      ? keyChangingClause.test(tokens.map(({ word }) => word).join(' '))
-      : verb === 'drop' || verb === 'rename';
-  if (!isKeyChange || (kind !== 'table' && kind !== 'schema')) return [];
-  const isChosen = ({ schema, name }: TableName): boolean =>
-    name === '' ? choice.touches(schema) : choice.has(schema, name);
-  return items
-    .flatMap(({ objects }) => objects.map(({ schema, table }) => ({ schema, name: table })))
-    .flatMap((table) => [table, ...paths.reachableFrom(table)])
-    .filter(isChosen)
-    .map(nameOf);
+  take({ id, event, type, isLast }: EventAhead): void {
+    if (type !== EventType.query || !isLast || !mayChangeKeys(event)) return;
+    const statement = readLoggedSql(event);
+    const tokens = tokensOf(statement, this.#choice);
+    const ddl = readDdl(tokens, this.#choice.stored(statement.schema));
+    if (ddl?.kind !== 'table' && ddl?.kind !== 'schema') return;
+    const tables = ddl.items.flatMap(({ objects }) =>
+      objects.map(({ schema, table }) => ({ schema, name: table })),
+    );
+    const words = tokens.map(({ word }) => word).join(' ');
+    if (/^create table (?!if not exists)/.test(words) && this.births.size < doubtsMax)
+      for (const name of this.#chosen(tables)) this.births.set(name, id);
+    const isKeyChange =
+      ddl.verb === 'alter' ? keyChangingClause.test(words) : /^(?:drop|rename)$/.test(ddl.verb);
+    if (!isKeyChange) return;
+    // A cascade may have led to these tables before the statement, and no longer does.
+    const reached = tables.flatMap((table) => [table, ...this.#paths.reachableFrom(table)]);
+    for (const name of this.#chosen(reached))
+      this.doubts.set(this.doubts.size < doubtsMax ? name : 'other tables', id);
+  }
+
+  #chosen(tables: readonly TableName[]): readonly string[] {
+    const choice = this.#choice;
+    return tables
+      .filter(({ schema, name }) =>
+        name === '' ? choice.touches(schema) : choice.has(schema, name),
+      )
+      .map(nameOf);
+  }
 }

@@ -1,10 +1,9 @@
 import type { JsonBytes } from '../../../base/json-bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import { sizeText } from '../../../base/size-text.ts';
-import { doubleText, floatText } from '../../../mysql-bridge/formats/rows/numbers.ts';
 import { tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { binlogEventBytesMax } from '../binlog-events.ts';
-import { stringWriter } from '../decode/column-values.ts';
+import { selectedWriterOf } from '../decode/column-values.ts';
 import { ChangesError } from '../errors.ts';
 import {
   type StreamedColumn,
@@ -16,8 +15,7 @@ import { hiddenSchemas, type TableChoice } from '../table-choice.ts';
 import type { CopySession, RawRow } from './copy-session.ts';
 import { missingNames, storedChoice } from './missing-tables.ts';
 
-// Reads a table with SELECT, and gives each value the same JSON text as the binlog's decoder does.
-// Strings arrive as they are stored, and that decoder converts them.
+// Reads a table with SELECT, in the form that `decode/column-values.ts` takes.
 
 export interface CopiedTable {
   /** Quoted for SQL. */
@@ -54,7 +52,7 @@ export async function listTables(
   const choice = await storedChoice(session, requested);
   const [missing] = await missingNames(session, choice);
   if (missing !== undefined) {
-    const message = `there is no table or schema ${missing} to copy; write schema.table, or schema`;
+    const message = `there is no table or schema ${missing.name} to copy; write schema.table, or schema`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
   const columns = (await session.query(columnsSql))
@@ -95,7 +93,7 @@ function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTabl
   const list = values.map((value, at) => `${value} AS c${at}`);
   const writers = columns.map((column, at) => ({
     label: Buffer.from(`${at === 0 ? '{' : ','}${JSON.stringify(column.name)}:`),
-    write: writerOf(column),
+    write: selectedWriterOf(streamedTypeOf(column), column),
   }));
   return {
     name,
@@ -115,7 +113,7 @@ function copiedTable(name: string, columns: readonly ListedColumn[]): CopiedTabl
         const value = row[at] ?? null;
         out.bytes(label);
         if (value === null) out.ascii('null');
-        else write(out, value);
+        else write(out, value, 0, value.length);
       }
       out.ascii('}');
     },
@@ -147,30 +145,4 @@ function valueSql({ name, type, isText }: ListedColumn): string {
   const column = quoteName(name);
   if (isText) return `CAST(${column} AS BINARY)`;
   return type === 'float' || type === 'double' ? `CAST(${column} AS DOUBLE)` : column;
-}
-
-function writerOf(column: ListedColumn): (out: JsonBytes, value: Buffer) => void {
-  if (column.isText) {
-    const write = stringWriter(column);
-    return (out, value) => write(out, value, 0, value.length);
-  }
-  const jsonOf = converterOf(column);
-  return (out, value) => out.text(jsonOf(value));
-}
-
-function converterOf({ type }: ListedColumn): (value: Buffer) => string {
-  if (/^(?:(?:tiny|small|medium)?int|year)$/.test(type))
-    return (value) => withoutLeadingZeros(value.toString());
-  if (type === 'bigint' || type === 'decimal')
-    return (value) => `"${withoutLeadingZeros(value.toString())}"`;
-  if (type === 'float') return (value) => floatText(Math.fround(Number(value.toString())));
-  if (type === 'double') return (value) => doubleText(Number(value.toString()));
-  if (/^(?:json|date|time|datetime|timestamp)$/.test(type))
-    return (value) => JSON.stringify(value.toString());
-  return (value) => `"${value.toString('base64')}"`;
-}
-
-/** The binlog does not say which columns have ZEROFILL. */
-function withoutLeadingZeros(digits: string): string {
-  return digits.replace(/^0+(?=\d)/, '');
 }

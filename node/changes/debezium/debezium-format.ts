@@ -2,7 +2,6 @@ import { cutText } from '../../../base/cut-text.ts';
 import { JsonBytes } from '../../../base/json-bytes.ts';
 import type { SchemaChange } from '../decode/statements.ts';
 import { insertCursor, sourceMembers, tableFields } from '../envelope.ts';
-import { ChangesError } from '../errors.ts';
 import type {
   ChangePosition,
   EventFormat,
@@ -11,6 +10,7 @@ import type {
   StreamedTable,
   TableEvents,
 } from '../event-format.ts';
+import type { MissingChanges } from '../missing-changes.ts';
 import type { ConnectSchema } from './connect-schema.ts';
 import { type ChangeRecord, type RecordLayout, recordLine } from './record-lines.ts';
 import { type DebeziumRow, RowEncoder } from './row-encoder.ts';
@@ -19,8 +19,6 @@ export interface DebeziumOptions {
   readonly layout: RecordLayout;
   /** Whether each key and value comes with its schema. */
   readonly hasSchema: boolean;
-  /** Whether DDL that removes rows gives a warning. Otherwise it ends the stream. */
-  readonly keepsGoing: boolean;
 }
 
 interface RowChange {
@@ -34,18 +32,20 @@ const quotedCharactersMax = 200;
 /** Writes rows as Debezium's MySQL connector does, for programs that were made to read those. */
 export class DebeziumFormat implements EventFormat {
   readonly #options: DebeziumOptions;
-  readonly #warn: (warning: string) => void;
+  readonly #missing: MissingChanges;
   readonly #image = new JsonBytes();
   /** The text that follows the last JSON member of the newest event. */
   #tail = '';
 
-  constructor(options: DebeziumOptions, warn: (warning: string) => void) {
+  constructor(options: DebeziumOptions, missing: MissingChanges) {
     this.#options = options;
-    this.#warn = warn;
+    this.#missing = missing;
   }
 
   forTable(table: StreamedTable): TableEvents {
-    const encoder = new RowEncoder(table, this.#options.hasSchema, this.#warn);
+    const encoder = new RowEncoder(table, this.#options.hasSchema, (text) =>
+      this.#missing.warn(text),
+    );
     const fields = tableFields(table.schema, table.name, table.key);
     const wrapKey = this.#wrapperOf(encoder.keySchema);
     const wrapValue = this.#wrapperOf(encoder.valueSchema);
@@ -68,21 +68,18 @@ export class DebeziumFormat implements EventFormat {
   }
 
   /** Consumers of this format fail on any event that is not a row. */
-  writeStatement(
-    _out: JsonBytes,
-    { ddl, effect }: SchemaChange,
-    { gtid }: ChangePosition,
-  ): boolean {
+  writeStatement(_out: JsonBytes, { ddl, effect, changesValues }: SchemaChange): boolean {
     if (effect === 'none') return false;
     const cut = ddl.length > quotedCharactersMax ? `${cutText(ddl, quotedCharactersMax)}…` : ddl;
-    const action = effect === 'removes' ? 'removes or replaces rows' : 'may change values';
-    const problem = `${JSON.stringify(cut)} ${action}, and Debezium's format has no event for it`;
-    if (effect === 'removes' && !this.#options.keepsGoing) {
-      const advice =
-        "Make the same change to the consumer's data, or start with a new initial copy";
-      throw new ChangesError('CHANGES_ROWS_REMOVED', `${problem}. ${advice}`);
-    }
-    this.#warn(`transaction ${gtid}: ${problem}`);
+    const problemOf = (action: string): string =>
+      `${JSON.stringify(cut)} ${action}, and Debezium's format has no event for it`;
+    if (effect === 'removes' || changesValues) {
+      this.#missing.report({
+        code: 'CHANGES_ROWS_REMOVED',
+        problem: problemOf(effect === 'removes' ? 'removes or replaces rows' : 'may change values'),
+        advice: "Make the same change to the consumer's data, start with a new initial copy",
+      });
+    } else this.#missing.warn(problemOf('changes the definition of a table'));
     return false;
   }
 

@@ -14,15 +14,19 @@ import {
   TransactionBoundaries,
 } from '../../../mysql-bridge/formats/binlog/transaction-boundary.ts';
 import { parseTableMap, type TableMap } from '../../../mysql-bridge/formats/rows/table-map.ts';
+import type { TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { readLoggedSql } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import { type ChangeBatch, ChangeBatcher } from '../batcher.ts';
 import { type CascadeWatch, mayHideCascade, mayMeetCycle } from '../cascades/cascade-watch.ts';
 import { cursorText } from '../cursor.ts';
 import { ChangesError, notDecodable } from '../errors.ts';
 import type { EventFormat, TableEvents } from '../event-format.ts';
+import type { GrantWatch } from '../grants/grant-watch.ts';
+import type { MissingChanges } from '../missing-changes.ts';
 import type { TableChoice } from '../table-choice.ts';
 import { CurrentRows } from './current-rows.ts';
 import { loggedTable } from './logged-table.ts';
+import { repairIn } from './operator-repairs.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
 
@@ -33,13 +37,17 @@ export interface ChangeDecoderOptions {
   /** The largest JSON text of one event. */
   readonly eventBytesMax: number;
   readonly format: EventFormat;
-  /** Without it, changes that the log lacks are not looked for. */
+  /** Without these two, changes that the log lacks are not looked for. */
   readonly cascades?: CascadeWatch;
+  readonly missing?: MissingChanges;
+  /** Without it, the consumer may read changes of any age. */
+  readonly grants?: GrantWatch | undefined;
 }
 
-/** The decoder cannot go on until its `CascadeWatch` has the foreign keys for these tables. */
-export interface KeysWanted {
-  readonly keysFor: TableChoice;
+/** The decoder cannot go on until its `CascadeWatch` or its `GrantWatch` has learned more. */
+export interface FactsWanted {
+  readonly wanted: 'keys' | 'grants';
+  readonly tables: TableChoice;
 }
 
 interface DecodedTable {
@@ -89,6 +97,8 @@ export class ChangeDecoder {
   readonly #tables = new Map<number, DecodedTable>();
   readonly #format: EventFormat;
   readonly #cascades: CascadeWatch | undefined;
+  readonly #missing: MissingChanges | undefined;
+  readonly #grants: GrantWatch | undefined;
   #choice: TableChoice;
   #boundaries = new TransactionBoundaries();
   #transaction: OpenTransaction | null = null;
@@ -96,6 +106,8 @@ export class ChangeDecoder {
   constructor(options: ChangeDecoderOptions) {
     this.#format = options.format;
     this.#cascades = options.cascades;
+    this.#missing = options.missing;
+    this.#grants = options.grants;
     this.#choice = options.tables;
     this.#batcher = new ChangeBatcher(options.format, options.eventBytesMax);
     this.seen = options.after.clone();
@@ -123,7 +135,7 @@ export class ChangeDecoder {
    * Yields the batches that this event fills. An event that is shorter than its header says was too
    * large to be kept. Throws a ChangesError.
    */
-  *take(event: Buffer): Generator<ChangeBatch | KeysWanted, void> {
+  *take(event: Buffer): Generator<ChangeBatch | FactsWanted, void> {
     const header = decodeEventHeader(event);
     const boundary = this.#boundaries.take(header, event.subarray(0, headBytesOf(header)));
     if (boundary.kind === 'begin') {
@@ -137,6 +149,12 @@ export class ChangeDecoder {
     const isCut = event.length < header.eventSize;
     if (operations.has(header.type))
       yield* this.#watchCascades({ body, type: header.type, isCut }, transaction);
+    if (
+      header.type === EventType.query &&
+      boundary.kind === 'end' &&
+      this.#grants?.mayTakeAway(transaction.id, readLoggedSql(event))
+    )
+      yield { wanted: 'grants', tables: this.#choice };
     try {
       if (isCut) this.#takeOversize(body, header, transaction);
       else if (operations.has(header.type)) yield* this.#takeRows(body, header.type, transaction);
@@ -182,14 +200,14 @@ export class ChangeDecoder {
       isCut,
     }: { readonly body: Buffer; readonly type: number; readonly isCut: boolean },
     { id }: OpenTransaction,
-  ): Generator<KeysWanted> {
+  ): Generator<FactsWanted> {
     const table = this.#tableOf(body);
     if (this.#cascades === undefined) return;
     const mayHide = mayHideCascade(type, body, table.body);
     // Without a primary key, only a unique key tells a repeated row from an equal one.
     const isKeyless = table.events !== null && table.map.key.length === 0;
     const needsKeys = mayHide || (isKeyless && mayMeetCycle(type, body, table.body));
-    if (needsKeys && this.#cascades.keys === null) yield { keysFor: this.#choice };
+    if (needsKeys && this.#cascades.keys === null) yield { wanted: 'keys', tables: this.#choice };
     if (!mayHide) return;
     const event = { id, seen: this.seen, type, map: table.map, body: isCut ? null : body };
     this.#cascades.takeRows(event, this.#choice);
@@ -197,7 +215,9 @@ export class ChangeDecoder {
 
   *#takeRows(body: Buffer, type: number, transaction: OpenTransaction): Generator<ChangeBatch> {
     const op = operations.get(type) ?? 'c';
-    const { body: mapBody, columns, events, map } = this.#tableOf(body);
+    const table = this.#tableOf(body);
+    const { body: mapBody, columns, map } = table;
+    const events = this.#eventsOf(table, transaction);
     const ownKeys = mayMeetCycle(type, body, mapBody)
       ? (this.#cascades?.ownKeysOf(map) ?? [])
       : null;
@@ -227,7 +247,7 @@ export class ChangeDecoder {
     if (type === EventType.rowsQuery) return;
     const table = operations.has(type) ? this.#tableOf(head) : null;
     transaction.rows.reset();
-    if (table?.events === null) transaction.row += 1;
+    if (table !== null && this.#eventsOf(table, transaction) === null) transaction.row += 1;
     else {
       const what = table === null ? 'a statement' : `a row of ${table.name}`;
       const message = `${what} takes ${sizeText(eventSize)} in the binlog, too much to be decoded`;
@@ -270,13 +290,28 @@ export class ChangeDecoder {
     if (/^(?:ROLLBACK|XA )/.test(head))
       throw notDecodable('it has a rollback or is an XA transaction, so its rows may not be final');
     this.#cascades?.takeStatement(transaction.id, query.statement);
-    const change = schemaChangeOf(readLoggedSql(event), this.#choice);
-    if (change !== null && transaction.row >= transaction.firstNew) {
+    const logged = readLoggedSql(event);
+    const repair = repairIn(logged.text, this.#choice);
+    if (repair !== null) this.#missing?.report(repair);
+    const change = schemaChangeOf(logged, this.#choice);
+    const isAllowed = change?.objects.every(({ schema, table }) =>
+      this.#isAllowed({ schema, name: table }, transaction),
+    );
+    if (change !== null && isAllowed && transaction.row >= transaction.firstNew) {
       const isWritten = this.#format.writeStatement(this.#batcher.out, change, transaction);
       if (isWritten) this.#batcher.endEvent();
       else transaction.hasOmittedDdl = true;
     }
     transaction.row += 1;
+  }
+
+  /** Null if the consumer does not get this transaction's rows of the table. */
+  #eventsOf({ events, map }: DecodedTable, transaction: OpenTransaction): TableEvents | null {
+    return events !== null && this.#isAllowed(map, transaction) ? events : null;
+  }
+
+  #isAllowed(table: TableName, { id, timeMs }: OpenTransaction): boolean {
+    return this.#grants?.allows({ id, timeMs, seen: this.seen }, table, this.#choice) ?? true;
   }
 
   #tableOf(body: Buffer): DecodedTable {
@@ -288,6 +323,8 @@ export class ChangeDecoder {
   #explained(thrown: unknown, { id, gtid }: OpenTransaction): unknown {
     const isMalformed = thrown instanceof BytesError || thrown instanceof RangeError;
     if (!(isMalformed || thrown instanceof ChangesError)) return thrown;
+    // More changes from before a grant would follow.
+    if (thrown instanceof ChangesError && thrown.code === 'CHANGES_ACCESS_DENIED') return thrown;
     const past = cursorText(this.seen.union(GtidSet.of(id)));
     return new ChangesError(
       thrown instanceof ChangesError ? thrown.code : 'CHANGES_NOT_DECODABLE',

@@ -17,7 +17,11 @@ import {
   writeTime,
   writeTimestamp,
 } from '../../../mysql-bridge/formats/rows/times.ts';
-import { notDecodable } from '../errors.ts';
+import type { StreamedType } from '../event-format.ts';
+import { streamedTypeOf } from './logged-table.ts';
+
+// Turns values into JSON, for the log and for the initial copy. `jsonForms` decides the form of each
+// type. The two sources differ only in how they get the text of a number, a time or a document.
 
 /** Writes the value between two offsets as JSON. */
 export type ValueWriter = (out: JsonBytes, bytes: Buffer, start: number, end: number) => void;
@@ -27,52 +31,116 @@ const quote = 0x22;
 const writeBase64: ValueWriter = (out, bytes, start, end) =>
   out.text(`"${bytes.toString('base64', start, end)}"`);
 
-/** docs/reference/change-events.md says what each type becomes. */
+type JsonForm = 'number' | 'quoted' | 'float' | 'double' | 'document' | 'text' | 'bytes';
+
+/** docs/reference/change-events.md has the same table. */
+const jsonForms: Readonly<Record<StreamedType, JsonForm>> = {
+  tinyint: 'number',
+  smallint: 'number',
+  mediumint: 'number',
+  int: 'number',
+  year: 'number',
+  bigint: 'quoted',
+  decimal: 'quoted',
+  date: 'quoted',
+  time: 'quoted',
+  datetime: 'quoted',
+  timestamp: 'quoted',
+  float: 'float',
+  double: 'double',
+  json: 'document',
+  text: 'text',
+  blob: 'bytes',
+  bit: 'bytes',
+  vector: 'bytes',
+  point: 'bytes',
+  geometry: 'bytes',
+};
+
+/** How a source has the values of a column. Strings are as MySQL stores them in either. */
+interface ValueSource {
+  /** Writes an exact number or a time as MySQL prints it, without ZEROFILL. */
+  readonly print: () => ValueWriter;
+  readonly readReal: (bytes: Buffer, start: number, end: number) => number;
+  readonly readDocument: (bytes: Buffer, start: number, end: number) => string;
+  readonly collation: number;
+}
+
+function writerOf(type: StreamedType, source: ValueSource): ValueWriter {
+  const { readReal, readDocument } = source;
+  switch (jsonForms[type]) {
+    case 'number':
+      return source.print();
+    case 'quoted':
+      return quoted(source.print());
+    case 'float':
+      return (out, bytes, at, end) => out.ascii(floatText(Math.fround(readReal(bytes, at, end))));
+    case 'double':
+      return (out, bytes, at, end) => out.ascii(doubleText(readReal(bytes, at, end)));
+    case 'document':
+      return (out, bytes, at, end) => out.text(JSON.stringify(readDocument(bytes, at, end)));
+    case 'text':
+      return stringWriter(source);
+    case 'bytes':
+      return writeBase64;
+  }
+}
+
+/** For the values of SELECT, which must cast text to BINARY, and a FLOAT or DOUBLE to DOUBLE. */
+export function selectedWriterOf(
+  type: StreamedType,
+  { collation }: Pick<MappedColumn, 'collation'>,
+): ValueWriter {
+  // The binlog does not say which columns have ZEROFILL.
+  const padding = /^(?:date|time)/.test(type) ? '' : /^0+(?=\d)/;
+  return writerOf(type, {
+    print: () => (out, bytes, at, end) =>
+      out.ascii(bytes.toString('latin1', at, end).replace(padding, '')),
+    readReal: (bytes, at, end) => Number(bytes.toString('latin1', at, end)),
+    readDocument: (bytes, at, end) => bytes.toString('utf8', at, end),
+    collation,
+  });
+}
+
+/** For the values of a row event. Throws CHANGES_NOT_DECODABLE. */
 export function valueWriterOf(column: MappedColumn): ValueWriter {
+  const { type, collation } = column;
+  const streamed = streamedTypeOf(column);
+  if (type === BinlogType.enum) return enumWriter(column);
+  if (type === BinlogType.set) return setWriter(column);
+  if (type === BinlogType.string && streamed === 'blob') return binaryWriter(column);
+  return writerOf(streamed, {
+    print: () => printerOf(column),
+    readReal:
+      type === BinlogType.float
+        ? (bytes, at) => bytes.readFloatLE(at)
+        : (bytes, at) => bytes.readDoubleLE(at),
+    readDocument: jsonDocumentText,
+    collation,
+  });
+}
+
+function printerOf(column: MappedColumn): ValueWriter {
   const { type, valueBytes, scale, isUnsigned } = column;
   switch (type) {
-    case BinlogType.tiny:
-    case BinlogType.short:
-    case BinlogType.int24:
-    case BinlogType.long:
-      return isUnsigned
-        ? (out, bytes, at) => out.integer(bytes.readUIntLE(at, valueBytes))
-        : (out, bytes, at) => out.integer(bytes.readIntLE(at, valueBytes));
     case BinlogType.longLong:
-      return quoted((out, bytes, at) => writeBigint(out, bytes, at, isUnsigned));
-    case BinlogType.float:
-      return (out, bytes, at) => out.ascii(floatText(bytes.readFloatLE(at)));
-    case BinlogType.double:
-      return (out, bytes, at) => out.ascii(doubleText(bytes.readDoubleLE(at)));
+      return (out, bytes, at) => writeBigint(out, bytes, at, isUnsigned);
     case BinlogType.decimal:
-      return quoted((out, bytes, at) => writeDecimal(out, bytes, at, column));
+      return (out, bytes, at) => writeDecimal(out, bytes, at, column);
     case BinlogType.year:
       return (out, bytes, at) => out.integer(bytes[at] === 0 ? 0 : 1900 + bytes.readUInt8(at));
     case BinlogType.date:
-      return quoted(writeDate);
+      return writeDate;
     case BinlogType.datetime:
-      return quoted((out, bytes, at) => writeDatetime(out, bytes, at, scale));
+      return (out, bytes, at) => writeDatetime(out, bytes, at, scale);
     case BinlogType.timestamp:
-      return quoted((out, bytes, at) => writeTimestamp(out, bytes, at, scale));
+      return (out, bytes, at) => writeTimestamp(out, bytes, at, scale);
     case BinlogType.time:
-      return quoted((out, bytes, at) => writeTime(out, bytes, at, scale));
-    case BinlogType.json:
-      return (out, bytes, at, end) => out.text(JSON.stringify(jsonDocumentText(bytes, at, end)));
-    case BinlogType.enum:
-      return enumWriter(column);
-    case BinlogType.set:
-      return setWriter(column);
-    case BinlogType.string:
-      return textReaderOf(column.collation) === null ? binaryWriter(column) : stringWriter(column);
-    case BinlogType.varchar:
-    case BinlogType.blob:
-      return stringWriter(column);
-    case BinlogType.bit:
-    case BinlogType.vector:
-    case BinlogType.geometry:
-      return writeBase64;
+      return (out, bytes, at) => writeTime(out, bytes, at, scale);
     default:
-      throw notDecodable(`this version of binraft does not know the column type ${type}`);
+      return isUnsigned
+        ? (out, bytes, at) => out.integer(bytes.readUIntLE(at, valueBytes))
+        : (out, bytes, at) => out.integer(bytes.readIntLE(at, valueBytes));
   }
 }
 
@@ -84,8 +152,7 @@ function quoted(write: ValueWriter): ValueWriter {
   };
 }
 
-/** For the bytes of a string as MySQL stores them. The initial copy uses it too. */
-export function stringWriter({ collation }: Pick<MappedColumn, 'collation'>): ValueWriter {
+function stringWriter({ collation }: Pick<MappedColumn, 'collation'>): ValueWriter {
   const readText = textReaderOf(collation);
   if (readText === null) return writeBase64;
   const mayBePlain = extendsAscii(collation);

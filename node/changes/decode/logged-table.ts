@@ -1,9 +1,17 @@
 import { textReaderOf } from '../../../mysql-bridge/formats/charsets/character-sets.ts';
 import { BinlogType, type MappedColumn } from '../../../mysql-bridge/formats/rows/column-types.ts';
 import type { TableMap } from '../../../mysql-bridge/formats/rows/table-map.ts';
+import { notDecodable } from '../errors.ts';
 import type { StreamedTable, StreamedType } from '../event-format.ts';
 
-/** The other types are strings, whose character set says whether they hold text. */
+/** The character set of a string says whether it holds text. */
+const stringTypes: readonly number[] = [
+  BinlogType.string,
+  BinlogType.varchar,
+  BinlogType.blob,
+  BinlogType.enum,
+  BinlogType.set,
+];
 const types: ReadonlyMap<number, StreamedType> = new Map([
   [BinlogType.tiny, 'tinyint'],
   [BinlogType.short, 'smallint'],
@@ -32,13 +40,17 @@ export function loggedTable({ schema, name, columns, key }: TableMap): StreamedT
     columns: columns.map((column) => ({
       ...column,
       name: column.name ?? '',
-      type: typeOf(column),
+      type: streamedTypeOf(column),
     })),
     key: key.map((column) => column.name ?? ''),
   };
 }
 
-function typeOf({ type, isPoint, collation }: MappedColumn): StreamedType {
+/** Throws CHANGES_NOT_DECODABLE. */
+export function streamedTypeOf({ type, isPoint, collation }: MappedColumn): StreamedType {
   if (isPoint) return 'point';
-  return types.get(type) ?? (textReaderOf(collation) === null ? 'blob' : 'text');
+  if (stringTypes.includes(type)) return textReaderOf(collation) === null ? 'blob' : 'text';
+  const known = types.get(type);
+  if (known !== undefined) return known;
+  throw notDecodable(`this version of binraft does not know the column type ${type}`);
 }

@@ -15,6 +15,7 @@ import {
 import { correctStoredObject } from '../../../mysql-bridge/replication/replay/statements/stored-objects.ts';
 import { correctCreateTable } from '../../../mysql-bridge/replication/replay/statements/tables.ts';
 import type { TableChoice } from '../table-choice.ts';
+import { mayChangeValues } from './altered-values.ts';
 
 // Decides which logged statements a consumer gets. Only known kinds of DDL pass, so that no
 // statement about accounts can, whatever its form.
@@ -25,6 +26,10 @@ export interface SchemaChange {
   readonly schema: string;
   readonly isTruncate: boolean;
   readonly effect: RowEffect;
+  /** Whether the rows that stay can get other values. */
+  readonly changesValues: boolean;
+  /** The chosen objects that `ddl` names. */
+  readonly objects: readonly DdlObject[];
   /** The first object that `ddl` names. `table` is null unless that is a table. */
   readonly target: { readonly schema: string; readonly table: string | null };
 }
@@ -53,6 +58,9 @@ export function schemaChangeOf(logged: LoggedSql, tables: TableChoice): SchemaCh
     schema,
     isTruncate: verb === 'truncate',
     effect,
+    changesValues:
+      effect === 'may-change' && mayChangeValues(tokens.slice(head.length), statement.sqlMode),
+    objects: chosen.flatMap(({ objects }) => objects.filter(isChosen)),
     target: { schema: first.schema, table },
   };
 }

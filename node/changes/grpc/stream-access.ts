@@ -1,12 +1,16 @@
+import { EventEmitter, once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { after, type Clock } from '../../../base/clock.ts';
 import {
+  type ConsumerIdentity,
   type ConsumerRefusal,
   type OpenAccess,
   unconfirmed,
   unconfirmedMsMax,
 } from '../../../mysql-bridge/consumers/consumer-access.ts';
 import type { ConsumerLogin } from '../../../mysql-bridge/consumers/consumer-list.ts';
+import type { AccountRights } from '../../../mysql-bridge/consumers/read-rights.ts';
+import type { LimitedReader } from '../change-stream.ts';
 import { ChangesError } from '../errors.ts';
 import { TableChoice } from '../table-choice.ts';
 import { errorOfRefusal } from './callers.ts';
@@ -25,6 +29,7 @@ export interface StreamAccessOptions {
  */
 export class StreamAccess implements Disposable {
   readonly #options: StreamAccessOptions;
+  readonly #confirmations = new EventEmitter();
   #access: OpenAccess | null = null;
   #stopTimer: () => void = () => undefined;
 
@@ -50,6 +55,22 @@ export class StreamAccess implements Disposable {
     this.#stopTimer = after(clock, unconfirmedMsMax, () => this.end(unconfirmed));
     if (tables !== null && !isDeepStrictEqual(before.scope, access.scope))
       this.#compare(this.#choiceOf(before), this.#choiceOf(access));
+    this.#confirmations.emit('access', access);
+  }
+
+  /** Undefined for an account that may read everything. `signal` must abort when the stream ends. */
+  reader(signal: AbortSignal): LimitedReader | undefined {
+    const { login } = this.#options;
+    if (login.kind === 'file') return undefined;
+    return {
+      rights: rightsOf(login.access, login.identity),
+      confirm: async () => {
+        // The first answer may be to a question from before this call.
+        await once(this.#confirmations, 'access', { signal });
+        const [access] = await once(this.#confirmations, 'access', { signal });
+        return rightsOf(access, login.identity);
+      },
+    };
   }
 
   end(refusal: ConsumerRefusal): void {
@@ -73,4 +94,15 @@ export class StreamAccess implements Disposable {
   #choiceOf({ isLowerCase, scope }: OpenAccess): TableChoice {
     return new TableChoice(this.#options.tables ?? [], isLowerCase, scope);
   }
+}
+
+/** If the primary does not name the rights, they count as the account's own. */
+function rightsOf({ rights }: OpenAccess, { user, host }: ConsumerIdentity): AccountRights {
+  return (
+    rights ?? {
+      account: { user, host },
+      rights: [[user, host, 'select', '', '']],
+      mandatory: { roles: [], sinceMs: 0 },
+    }
+  );
 }

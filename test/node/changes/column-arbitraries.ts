@@ -157,6 +157,58 @@ function strings(characterSets: readonly string[]): fc.Arbitrary<ColumnKind> {
   );
 }
 
+const position = fc.tuple(upTo(80), upTo(80)).map((parts) => parts.join(' '));
+const shapes = fc.tuple(position, position).chain(([a, b]) =>
+  fc.constantFrom(
+    ...[
+      `POINT(${a})`,
+      `LINESTRING(${a}, ${b})`,
+      `POLYGON((${a}, ${b}, 1 2, ${a}))`,
+      `MULTIPOINT(${a}, ${b})`,
+      `MULTILINESTRING((${a}, ${b}))`,
+      `MULTIPOLYGON(((${a}, ${b}, 1 2, ${a})))`,
+      `GEOMETRYCOLLECTION(POINT(${a}))`,
+    ].map((wkt) => ({
+      type: wkt.slice(0, wkt.indexOf('(')),
+      value: fc.constantFrom(0, 4326).map((srid) => `ST_GeomFromText('${wkt}', ${srid})`),
+    })),
+  ),
+);
+
+const oddMembers = fc
+  .tuple(
+    fc.constantFrom('ENUM', 'SET'),
+    fc.array(fc.constantFrom('', ' ', 'a', 'A', ' a', '0', '1', 'ß', '😀', 'a\0'), {
+      minLength: 1,
+      maxLength: 5,
+    }),
+    fc.constantFrom('utf8mb4', 'latin1', 'utf16', 'binary'),
+  )
+  .map(([kind, members, name]) => ({
+    type: `${kind}('${members.join("', '")}') CHARACTER SET ${name}`,
+    value: upTo(kind === 'SET' ? 31 : 6).map(String),
+  }));
+
+const edges = fc.constantFrom('0', "''", '-0e0', "'-0.0'", '-0.0001', '1e308', '-1e308', '1e-320');
+
+/** Forms that SELECT prints in a way of its own, and values at the edges of every type. */
+export function oddColumnKinds(usual: fc.Arbitrary<ColumnKind>): fc.Arbitrary<ColumnKind> {
+  const numbers = fc
+    .constantFrom(
+      'DECIMAL(9, 3) ZEROFILL',
+      'DECIMAL(3, 3)',
+      'FLOAT ZEROFILL',
+      'FLOAT(9, 3)',
+      'DOUBLE(20, 5)',
+      'DOUBLE ZEROFILL',
+    )
+    .map((type) => ({ type, value: fc.oneof(doubleSql, decimalSql(6, 6), edges) }));
+  const atEdges = usual
+    .filter(({ type }) => !/JSON|GEOMETRY|VECTOR/.test(type))
+    .map(({ type }) => ({ type, value: edges }));
+  return fc.oneof(usual, usual, atEdges, numbers, oddMembers, shapes);
+}
+
 export function columnKinds(server: {
   readonly characterSets: readonly string[];
   readonly hasVectors: boolean;

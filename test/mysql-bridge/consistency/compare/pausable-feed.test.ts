@@ -22,6 +22,7 @@ function site(): Site {
     committed: new GtidSet(),
     errantOf: () => new GtidSet(),
     firstIndexToSend: () => Promise.resolve(logIndex(1)),
+    hasGap: () => Promise.resolve(false),
     caughtUpTo: () => Promise.resolve(),
     onAdvance: (listener: (index: LogIndex) => void) => {
       listeners.add(listener);

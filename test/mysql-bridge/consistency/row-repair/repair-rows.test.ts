@@ -6,6 +6,7 @@ import {
   runCheck,
 } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
 import { keepPrimary } from '../../../../mysql-bridge/consistency/compare/keep-primary.ts';
+import { keptTablesIn } from '../../../../mysql-bridge/replication/replay/decisions/kept-data.ts';
 import { type FakeNode, InstantClock, threeNodes } from '../compare/fake-nodes.ts';
 
 function three(rowCount = 200): ReturnType<typeof threeNodes> {
@@ -133,3 +134,23 @@ test.for([
   expect([nodes[1].rows, reads]).toEqual([nodes[0].rows, 1]);
   expect(JSON.stringify(report)).not.toContain('raw');
 });
+
+test.each([
+  ['the primary', 0, 1],
+  ['one replica', 1, 0],
+] as const)(
+  'to keep the primary while %s differs from most (%i) is announced %i times',
+  async (_, odd, count) => {
+    const nodes = three();
+    nodes[odd].rows.set(5, 'other');
+    const announced: unknown[] = [];
+    const query = (sql: string) =>
+      Promise.resolve([]).finally(() => announced.push(keptTablesIn(sql)));
+    const connect = () => ({ query, close: () => undefined });
+    const choice = { primary: 'n1', stuck: [], appliedIndex: 0, copies: undefined, connect };
+
+    const { differences } = await keepPrimary({ ...optionsOf(nodes), ...choice });
+
+    expect(announced).toEqual(Array(count).fill([differences[0]?.table]));
+  },
+);
