@@ -203,8 +203,8 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
       'Print events for Flink and other consumers of Debezium',
     ],
     [
-      'changes shop --copy --name search --cursor-file search.cursor',
-      'Print all rows of a schema, then its changes; the next run continues from there',
+      'changes shop --copy --cursor-file search.cursor --exec ./index-rows',
+      'Give a program all rows of a schema, then its changes; the next run continues from there',
     ],
   ],
   'install-once': [
