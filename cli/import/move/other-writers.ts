@@ -6,7 +6,7 @@ import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { LogAccess } from '../../../node/changes/follow-log.ts';
 import type { NodePorts } from '../../../node/changes/node-turns.ts';
-import { type LoggedTransaction, LoggedWrites } from '../watch/logged-writes.ts';
+import { LoggedWrites, type WritingTransaction } from '../watch/logged-writes.ts';
 import { readWrites } from '../watch/read-writes.ts';
 
 const pollMs = 10;
@@ -62,7 +62,7 @@ export class OtherWriters implements Disposable {
     this.#stop.abort();
   }
 
-  #take({ gtid, isImport, changes }: LoggedTransaction): void {
+  #take({ gtid, isImport, changes }: WritingTransaction): void {
     const change = changes.find(({ schema }) => isMoved(schema, this.#schemas()));
     if (isImport || change === undefined) return;
     this.#finding ??= `another session has written to ${change.schema} in the cluster since ${this.#since} (transaction ${formatGtid(gtid)})`;

@@ -4,7 +4,7 @@ import { objectLabel } from '../core/statement-target.ts';
 import {
   keyOfObject,
   type LoggedChange,
-  type LoggedTransaction,
+  type WritingTransaction,
   type WrittenObject,
 } from './logged-writes.ts';
 
@@ -54,7 +54,7 @@ export class ForeignWrites {
     this.#schemas.set(name, { name, since: String(upTo), doubt, written });
   }
 
-  take({ gtid, isImport, changes }: LoggedTransaction): void {
+  take({ gtid, isImport, changes }: WritingTransaction): void {
     const isTaken = ({ from = [] }: LoggedChange): boolean =>
       from.some((one) => this.writtenIn(one).length > 0);
     const counted = changes.filter(

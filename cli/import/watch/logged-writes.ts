@@ -29,7 +29,7 @@ export interface LoggedChange extends WrittenObject {
   readonly from?: readonly WrittenObject[];
 }
 
-export interface LoggedTransaction {
+export interface WritingTransaction {
   readonly gtid: Gtid;
   readonly isImport: boolean;
   readonly changes: readonly LoggedChange[];
@@ -71,7 +71,7 @@ export class LoggedWrites {
   }
 
   /** Returns the transaction that this event ends, if it ends one. */
-  take(event: Buffer): LoggedTransaction | null {
+  take(event: Buffer): WritingTransaction | null {
     const type = typeOf(event);
     if (type === EventType.gtid || type === EventType.gtidTagged) this.#begin(event);
     const open = this.#open;
@@ -86,7 +86,13 @@ export class LoggedWrites {
     const { body } = decodeEvent(event);
     if (!('gtid' in body)) return;
     const sequence = Number(body.sequenceNumber);
-    this.#open = { gtid: body.gtid, sequence, changes: new Map(), session: null, hasWritten: false };
+    this.#open = {
+      gtid: body.gtid,
+      sequence,
+      changes: new Map(),
+      session: null,
+      hasWritten: false,
+    };
   }
 
   /** Returns whether the transaction ends. */
@@ -100,7 +106,7 @@ export class LoggedWrites {
     return isFirst ? text !== 'BEGIN' : text === 'COMMIT' || text === 'ROLLBACK';
   }
 
-  #end({ gtid, sequence, session, hasWritten, ...open }: OpenTransaction): LoggedTransaction {
+  #end({ gtid, sequence, session, hasWritten, ...open }: OpenTransaction): WritingTransaction {
     this.#open = null;
     const changes = [...open.changes.values()];
     // A server that restarts gives its thread ids out again. Its logical clock then starts anew.

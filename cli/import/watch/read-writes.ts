@@ -2,13 +2,13 @@ import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { BinlogEvents } from '../../../node/changes/binlog-events.ts';
 import { closeOnAbort, type LogAccess, openDump } from '../../../node/changes/follow-log.ts';
 import { NodeTurns } from '../../../node/changes/node-turns.ts';
-import type { LoggedTransaction, LoggedWrites } from './logged-writes.ts';
+import type { LoggedWrites, WritingTransaction } from './logged-writes.ts';
 
 export interface WriteReading {
   readonly writes: LoggedWrites;
   /** The transactions that are not read. Each one that was read is added. */
   readonly seen: GtidSet;
-  readonly take: (transaction: LoggedTransaction) => void;
+  readonly take: (transaction: WritingTransaction) => void;
   /** Is called whenever a node has sent something. */
   readonly onServed?: () => void;
 }

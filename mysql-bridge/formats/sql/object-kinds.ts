@@ -14,13 +14,9 @@ export const schemaObjectKinds: readonly SchemaObjectKind[] = [
 ];
 
 export type SchemaObjectKind =
-  | (typeof routineKinds)[number]
-  | 'table'
-  | 'view'
-  | 'trigger'
-  | 'event';
+  (typeof routineKinds)[number] | 'table' | 'view' | 'trigger' | 'event';
 
-/** A list of objects in `information_schema`, with the columns `prefix_SCHEMA` and `prefix_NAME`. */
+/** A list in `information_schema`, with the columns `prefix_SCHEMA` and `prefix_NAME`. */
 export interface ObjectCatalog {
   readonly prefix: 'TABLE' | 'LIBRARY' | 'ROUTINE' | 'TRIGGER' | 'EVENT';
   /** What follows FROM. It is valid in MySQL 5.7 and later, and in MariaDB. */
@@ -31,7 +27,8 @@ export interface ObjectCatalog {
 
 /** Libraries came with MySQL 9.2. Other servers skip the comment, and list nothing. */
 const librariesSql = `(SELECT NULL AS LIBRARY_SCHEMA, NULL AS LIBRARY_NAME FROM DUAL WHERE FALSE
-  /*!90200 UNION ALL SELECT LIBRARY_SCHEMA, LIBRARY_NAME FROM information_schema.LIBRARIES */) AS l`;
+  /*!90200 UNION ALL SELECT LIBRARY_SCHEMA, LIBRARY_NAME
+  FROM information_schema.LIBRARIES */) AS l`;
 
 export const objectCatalogs: readonly ObjectCatalog[] = [
   {

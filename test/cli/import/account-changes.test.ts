@@ -26,7 +26,7 @@ function account(
 
 const native = { plugin: 'mysql_native_password' };
 
-test.each([
+test.for<[string, OldAccount, OldAccount, boolean, string]>([
   ['is unchanged', account({}), account({}), false, 'keep kept'],
   ['has a new grant', account({}), account({}, 'GRANT SELECT ON `a`.*'), false, 'change kept'],
   ['has a new password', account({}), account({ hash: '0xBB' }), true, 'change set'],
@@ -45,7 +45,7 @@ test.each([
     true,
     'change kept',
   ],
-])('the cutover updates an account that %s', (_, before, now, isNewerInCluster, expected) => {
+])('the cutover updates an account that %s', ([, before, now, isNewerInCluster, expected]) => {
   const { updates } = findUpdates(digestsOf([before]), {
     source: [now],
     carried: [pair],

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { ForeignWrites } from '../../../cli/import/watch/foreign-writes.ts';
 import type { LoggedChange } from '../../../cli/import/watch/logged-writes.ts';
-import { parseGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 
 const uuid = '11111111-1111-1111-1111-111111111111';
@@ -14,7 +13,11 @@ function after(...log: readonly (readonly ['import' | 'other', ...LoggedChange[]
   const foreign = new ForeignWrites([]);
   foreign.watch('shop', upTo(1));
   for (const [at, [who, ...changes]] of log.entries())
-    foreign.take({ gtid: parseGtid(`${uuid}:${at + 1}`), isImport: who === 'import', changes });
+    foreign.take({
+      gtid: { serverUuid: uuid, tag: '', number: BigInt(at + 1) },
+      isImport: who === 'import',
+      changes,
+    });
   return foreign;
 }
 
