@@ -23,13 +23,6 @@ const accountSql = `SELECT account_locked AS locked, @@lower_case_table_names AS
     CONCAT_WS(' ', ssl_type + 0, HEX(ssl_cipher), HEX(x509_issuer), HEX(x509_subject)) AS required
   FROM mysql.user WHERE User = ? AND Host = ?`;
 
-export async function isLockedOrDropped(
-  connection: SqlConnection,
-  account: UserAtHost,
-): Promise<boolean> {
-  return (await readRow(connection, account))?.['locked'] !== 'N';
-}
-
 export async function readAccess(
   connection: SqlConnection,
   identity: ConsumerIdentity,

@@ -336,6 +336,7 @@ test('a locked administrator loses all three ports, also over a restart, until r
   await run('DROP USER administrator');
   await waitFor(async () => expect(await status()).toBe(401));
   await cluster.settled();
+  await run(`ALTER USER 'binraft-accounts' ATTRIBUTE '{"accounts": {"administrator": null}}'`);
   await mustSucceed(['transfer', '--admin', String(admin)]);
   await waitFor(async () => expect(await status(), 'a new primary creates it again').toBe(200));
 });
