@@ -63,8 +63,8 @@ export async function keepPrimary(request: KeepPrimaryRequest): Promise<CheckRep
 }
 
 /** Where most servers agree with the primary, it has what the log gives. */
-function unexplainedTables({ differences }: CheckReport): KeptTables {
-  return differences.flatMap(({ table, verdict, what }) =>
-    table === undefined || verdict === 'followers-odd' || what === 'index' ? [] : [table],
+function unexplainedTables({ differences, nodes }: CheckReport): KeptTables {
+  return differences.flatMap(({ table, odd, what }) =>
+    table === undefined || 2 * odd.length < nodes.length || what === 'index' ? [] : [table],
   );
 }

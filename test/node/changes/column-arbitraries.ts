@@ -184,6 +184,8 @@ const oddMembers = fc
     }),
     fc.constantFrom('utf8mb4', 'latin1', 'utf16', 'binary'),
   )
+  // The dictionary cannot store such a member.
+  .filter(([, members, name]) => name !== 'binary' || !members.includes('😀'))
   .map(([kind, members, name]) => ({
     type: `${kind}('${members.join("', '")}') CHARACTER SET ${name}`,
     value: upTo(kind === 'SET' ? 31 : 6).map(String),
