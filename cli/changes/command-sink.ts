@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { messageOf } from '../../base/errors.ts';
 import { ChangesError } from '../../node/changes/errors.ts';
-import type { EventSink } from './event-sink.ts';
+import type { ChangesSink } from './changes-sink.ts';
 
 /**
  * Runs the command `$1` in the shell `$0`, so that the failure of any of its parts counts. `cat`
@@ -22,7 +22,7 @@ interface CommandRun {
 }
 
 /** `--exec`: one run of a command gets all events up to `confirm`. Disposal kills a run. */
-export class CommandSink implements EventSink {
+export class CommandSink implements ChangesSink {
   readonly #command: string;
   #run: CommandRun | null = null;
 

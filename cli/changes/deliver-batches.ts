@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { withinDeadline } from '../../base/within-deadline.ts';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
-import { type EventSink, withGrace } from './event-sink.ts';
+import { type ChangesSink, withGrace } from './changes-sink.ts';
 
 /**
  * A confirmation costs a process or a sync, so it covers all batches that follow each other without
@@ -10,7 +10,7 @@ import { type EventSink, withGrace } from './event-sink.ts';
 const unconfirmedMax = { gapMs: 10, ms: 1000, bytes: 8 * 1024 * 1024 } as const;
 
 export interface BatchDelivery {
-  readonly sink: EventSink;
+  readonly sink: ChangesSink;
   /** Gets each cursor up to which the sink has confirmed all events. */
   readonly onConfirmed: (cursor: string) => Promise<void>;
   readonly clock: Clock;

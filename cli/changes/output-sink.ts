@@ -3,12 +3,12 @@ import { open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { ChangesError } from '../../node/changes/errors.ts';
-import type { EventSink } from './event-sink.ts';
+import type { ChangesSink } from './changes-sink.ts';
 
 // Sinks for standard output.
 
 /** Nothing tells whether the reader has handled the events. Rejects with EPIPE if it has left. */
-export function streamSink(output: Writable): EventSink {
+export function streamSink(output: Writable): ChangesSink {
   return {
     write: (lines) =>
       new Promise((resolve, reject) => {
@@ -23,7 +23,7 @@ export function streamSink(output: Writable): EventSink {
 }
 
 /** For output beside a cursor file. Rejects with CHANGES_BAD_REQUEST if it can lose events. */
-export async function lastingSink(output: Writable, descriptor: number): Promise<EventSink> {
+export async function lastingSink(output: Writable, descriptor: number): Promise<ChangesSink> {
   const kind = fstatSync(descriptor);
   if (kind.isCharacterDevice()) return streamSink(output);
   if (!kind.isFile()) {

@@ -5,10 +5,10 @@ import { visibleLine } from '../../base/visible-text.ts';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
 import { type ConsumerRequest, streamChanges } from '../../node/changes/change-stream.ts';
 import type { Terminal } from '../text/terminal.ts';
+import type { ChangesSink } from './changes-sink.ts';
 import { CommandSink } from './command-sink.ts';
 import { CursorFile } from './cursor-file.ts';
 import { deliverBatches } from './deliver-batches.ts';
-import type { EventSink } from './event-sink.ts';
 import { findPorts, type PortSearch } from './find-ports.ts';
 import { lastingSink, streamSink } from './output-sink.ts';
 
@@ -75,7 +75,7 @@ export async function printChanges(options: PrintChangesOptions, shell: PrintShe
 async function sinkFor(
   { command, cursorFile }: PrintChangesOptions,
   output: Writable,
-): Promise<EventSink> {
+): Promise<ChangesSink> {
   if (command !== undefined) return new CommandSink(command);
   if (cursorFile === null) return streamSink(output);
   return await lastingSink(output, standardOutputDescriptor);

@@ -6,20 +6,12 @@ import {
   TransactionBoundaries,
 } from '../../mysql-bridge/formats/binlog/transaction-boundary.ts';
 import { BinlogEvents } from './binlog-events.ts';
+import type { EventAhead } from './event-ahead.ts';
 import { closeOnAbort, committedNow, type LogAccess, openDump } from './follow-log.ts';
 import { NodeTurns } from './node-turns.ts';
 
 // The primary knows only today's foreign keys and privileges. The log between a stream's position
 // and today shows whether they were the same at a transaction.
-
-export interface EventAhead {
-  readonly id: Gtid;
-  /** It is valid only during the call. */
-  readonly event: Buffer;
-  readonly type: number;
-  /** It ends its transaction, as every DDL and account statement does. */
-  readonly isLast: boolean;
-}
 
 /**
  * Passes the events after `seen` to a reader, up to all that is committed now, and returns that

@@ -308,6 +308,22 @@ test.each([
   },
 );
 
+test.each([
+  ['ALTER TABLE one.t EXCHANGE PARTITION p0 WITH TABLE two.t', true],
+  ['ALTER TABLE one.new EXCHANGE PARTITION p0 WITH TABLE two.t', false],
+  ['RENAME TABLE one.t TO two.old, two.t TO one.t', true],
+  ['RENAME TABLE one.t TO one.old, one.new TO one.t', false],
+])('%s ends the stream of one.t, unless the other table is in it: %s', async (sql, ends) => {
+  await run(`DROP DATABASE IF EXISTS one; DROP DATABASE IF EXISTS two; CREATE DATABASE one;
+    CREATE DATABASE two; CREATE TABLE two.t (a INT); CREATE TABLE one.t (a INT) PARTITION BY HASH (a);
+    CREATE TABLE one.new LIKE one.t; INSERT INTO two.t VALUES (1)`);
+  const cursor = await now();
+  await run(sql);
+  const outcome = await eventsOf({ cursor, tables: ['one.t'] }).catch(({ code }) => code);
+  expect(outcome === 'CHANGES_ROWS_REMOVED').toBe(ends);
+  expect(await eventsOf({ cursor, tables: ['one', 'two'] })).toMatchObject([{ ddl: sql }]);
+});
+
 test('a change has the same number whichever tables are chosen, and rolled-back rows have none', async () => {
   await run('CREATE TABLE a (id INT); CREATE TABLE b (id INT)');
   const cursor = await now();

@@ -26,9 +26,9 @@ import type { MissingChanges } from '../missing-changes.ts';
 import type { TableChoice } from '../table-choice.ts';
 import { CurrentRows } from './current-rows.ts';
 import { loggedTable } from './logged-table.ts';
-import { repairIn } from './operator-repairs.ts';
 import { type ImageColumn, imageColumnsOf, RowImages } from './row-images.ts';
 import { schemaChangeOf } from './statements.ts';
+import { broughtRows, repairIn } from './unlogged-changes.ts';
 
 export interface ChangeDecoderOptions {
   /** The transactions that the consumer has. */
@@ -299,6 +299,7 @@ export class ChangeDecoder {
     );
     if (change !== null && isAllowed && transaction.row >= transaction.firstNew) {
       const isWritten = this.#format.writeStatement(this.#batcher.out, change, transaction);
+      if (isWritten && change.bringsRows) this.#missing?.report(broughtRows(change));
       if (isWritten) this.#batcher.endEvent();
       else transaction.hasOmittedDdl = true;
     }

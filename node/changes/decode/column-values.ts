@@ -20,8 +20,8 @@ import {
 import type { StreamedType } from '../event-format.ts';
 import { streamedTypeOf } from './logged-table.ts';
 
-// Turns values into JSON, for the log and for the initial copy. `jsonForms` decides the form of each
-// type. The two sources differ only in how they get the text of a number, a time or a document.
+// Turns values into JSON, for the log and for the initial copy. `jsonForms` decides the form of
+// each type. The two sources differ only in how they read a number, a time or a document.
 
 /** Writes the value between two offsets as JSON. */
 export type ValueWriter = (out: JsonBytes, bytes: Buffer, start: number, end: number) => void;

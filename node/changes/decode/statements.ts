@@ -2,6 +2,7 @@ import { readUtf8, textReaderOf } from '../../../mysql-bridge/formats/charsets/c
 import {
   type DdlItem,
   type DdlObject,
+  isWord,
   type RowEffect,
   readDdl,
 } from '../../../mysql-bridge/formats/sql/ddl-objects.ts';
@@ -28,6 +29,8 @@ export interface SchemaChange {
   readonly effect: RowEffect;
   /** Whether the rows that stay can get other values. */
   readonly changesValues: boolean;
+  /** Whether it moves rows into a chosen table, for which the consumer has had no events. */
+  readonly bringsRows: boolean;
   /** The chosen objects that `ddl` names. */
   readonly objects: readonly DdlObject[];
   /** The first object that `ddl` names. `table` is null unless that is a table. */
@@ -60,9 +63,24 @@ export function schemaChangeOf(logged: LoggedSql, tables: TableChoice): SchemaCh
     effect,
     changesValues:
       effect === 'may-change' && mayChangeValues(tokens.slice(head.length), statement.sqlMode),
+    bringsRows: chosen.some((item) => bringsRows(item, isChosen)),
     objects: chosen.flatMap(({ objects }) => objects.filter(isChosen)),
     target: { schema: first.schema, table },
   };
+}
+
+/** A rename within a schema does not count, because every online schema change ends with one. */
+function bringsRows(
+  { objects, tokens }: DdlItem,
+  isChosen: (object: DdlObject) => boolean,
+): boolean {
+  const [source, target] = objects;
+  if (source === undefined || target === undefined) return false;
+  const isExchange = tokens.some(
+    (token, at) => isWord(token, 'with') && isWord(tokens[at + 1], 'table'),
+  );
+  if (isExchange) return isChosen(source) !== isChosen(target);
+  return !isChosen(source) && source.schema !== target.schema;
 }
 
 /** MySQL logs CREATE TABLE … SELECT with the option START TRANSACTION, which is for replicas. */

@@ -17,7 +17,7 @@ import {
   type RightsStatement,
   readRightsStatement,
 } from '../../../mysql-bridge/replication/review/added-rights.ts';
-import type { EventAhead } from '../read-ahead.ts';
+import type { EventAhead } from '../event-ahead.ts';
 
 // Works out which of its present rights an account had at an earlier transaction: those that no
 // later statement has added. Pure.

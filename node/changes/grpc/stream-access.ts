@@ -58,7 +58,7 @@ export class StreamAccess implements Disposable {
     this.#confirmations.emit('access', access);
   }
 
-  /** Undefined for an account that may read everything. `signal` must abort when the stream ends. */
+  /** Undefined for an account that may read everything. `signal` aborts when the stream ends. */
   reader(signal: AbortSignal): LimitedReader | undefined {
     const { login } = this.#options;
     if (login.kind === 'file') return undefined;

@@ -2,7 +2,7 @@ import { addAbortListener } from 'node:events';
 import { after, type Clock } from '../../base/clock.ts';
 
 /** Where `binraft changes` puts its events. The methods reject with a ChangesError. */
-export interface EventSink extends Disposable {
+export interface ChangesSink extends Disposable {
   /** Settles when the events are on their way, so a reader that is slow holds the stream up. */
   write(lines: Buffer): Promise<void>;
   /** Settles when all that was written is safe. It is called only between transactions. */

@@ -3,12 +3,22 @@ import { decisionIn } from '../../../mysql-bridge/replication/replay/decisions/d
 import { keptTablesIn } from '../../../mysql-bridge/replication/replay/decisions/kept-data.ts';
 import type { MissingChange } from '../missing-changes.ts';
 import type { TableChoice } from '../table-choice.ts';
+import type { SchemaChange } from './statements.ts';
+
+// The statements after which no format can tell a consumer what its tables hold.
+
+const advice = 'Start with a new initial copy';
+
+export function broughtRows({ objects }: SchemaChange): MissingChange {
+  const names = new Set(objects.map(({ schema, table }) => nameOf({ schema, name: table })));
+  const problem = `${[...names].join(', ')} has got the rows of a table that is not in the stream`;
+  return { code: 'CHANGES_ROWS_REMOVED', problem, advice };
+}
 
 /** Null unless the statement says that an operator has made chosen tables differ from the log. */
 export function repairIn(statement: string, choice: TableChoice): MissingChange | null {
   if (!statement.startsWith('FLUSH ')) return null;
   const problem = problemOf(statement, choice);
-  const advice = 'Start with a new initial copy';
   return problem === null ? null : { code: 'CHANGES_ROWS_REMOVED', problem, advice };
 }
 
