@@ -39,10 +39,25 @@ export class SharedServedIds {
     Atomics.store(this.#ids, slot, cellOf(term, connectionId));
   }
 
-  covers({ connectionId, term }: ServedId, index: number): boolean {
+  /** Leaves what the connection commits after this index to the primary's node to record. */
+  giveUp(id: ServedId, after: number): void {
+    // A negative number tells this from the end of a command.
+    if (this.#upToOf(id) !== null) this.mark(id, -1 - after);
+  }
+
+  /** Whether the node of a client records what the connection has committed at this index. */
+  claimOn(id: ServedId, index: number): 'none' | 'running' | 'answered' | 'given-up' {
+    const upTo = this.#upToOf(id);
+    if (upTo === null) return 'none';
+    if (upTo === Number.POSITIVE_INFINITY) return 'running';
+    if (upTo < 0) return index > -1 - upTo ? 'given-up' : 'answered';
+    return index <= upTo ? 'answered' : 'none';
+  }
+
+  #upToOf({ connectionId, term }: ServedId): number | null {
     const slot = connectionId % slots;
     const isServed = Atomics.load(this.#ids, slot) === cellOf(term, connectionId);
-    return isServed && index <= (this.#upTo[slot] ?? 0);
+    return isServed ? (this.#upTo[slot] ?? 0) : null;
   }
 }
 

@@ -1,4 +1,5 @@
 import { sizeText } from '../../base/size-text.ts';
+import { versionNumber } from '../../mysql-bridge/server/mysql-version.ts';
 import {
   baseMemoryMiB,
   type HostCapacity,
@@ -59,6 +60,10 @@ const volatileFileSystems: Readonly<Record<number, string>> = {
   2035054128: 'is a container layer, so its data is lost with the container',
 };
 
+/** After 9.7, MySQL numbers its versions by year and month, beginning with 26.7. */
+const untestedSince = 90_800;
+const supportedSince = 80_400;
+
 const sizeChecks = [
   {
     check: 'buffer pool',
@@ -102,19 +107,29 @@ function checkMySql(mysql: MySqlFact): Finding {
   const check = 'MySQL';
   switch (mysql.kind) {
     case 'found':
-      return ok(check, mysql.version);
+      return checkSeries(mysql.version);
     case 'confined':
       return {
         check,
         verdict: 'warning',
         found: `${mysql.version}, confined`,
-        advice: mysql.advice,
+        advice: [mysql.advice, checkSeries(mysql.version).advice].filter(Boolean).join('. '),
       };
     case 'fetchable':
       return ok(check, 'none yet: the first start fetches one');
     case 'missing':
       return { check, verdict: 'failed', found: 'none that can be used', advice: mysql.reason };
   }
+}
+
+function checkSeries(version: string): Finding {
+  const number = versionNumber(version);
+  if (number >= supportedSince && number < untestedSince) return ok('MySQL', version);
+  const advice =
+    number < supportedSince
+      ? 'MySQL 8.0 has reached its end of life, as have 8.1 to 8.3, and gets no more security fixes. Upgrade to 8.4, and then to 9.7 (docs/operating/upgrade.md)'
+      : 'binraft has not been tested with any MySQL after 9.7. Use 9.7 or 8.4 for data that matters (docs/operating/requirements.md)';
+  return { check: 'MySQL', verdict: 'warning', found: version, advice };
 }
 
 function checkMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {

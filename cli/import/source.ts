@@ -25,7 +25,13 @@ export interface ImportSource {
 
 const filesListedMax = 20;
 
-export function fileSource(inputs: OpenedInputs, characterSet: string | null): ImportSource {
+/** `readVersion` asks the cluster, whose version decides which versioned comments count. */
+export function fileSource(
+  inputs: OpenedInputs,
+  characterSet: string | null,
+  readVersion?: () => Promise<number>,
+): ImportSource {
+  let version: number | undefined;
   const { files, ignored, isMydumper } = inputs;
   const describe = (): readonly string[] => {
     if (isMydumper) return [`${files.length} files of mydumper`];
@@ -40,7 +46,10 @@ export function fileSource(inputs: OpenedInputs, characterSet: string | null): I
     accounts: [],
     tables: new Map(),
     size: { unit: 'bytes', total: files.reduce((sum, { size }) => sum + size, 0) },
-    read: () => readFiles(files, characterSet),
+    async *read() {
+      version ??= await readVersion?.();
+      yield* readFiles(files, characterSet, version);
+    },
     live: null,
   };
 }

@@ -1,4 +1,4 @@
-import { fromUtf8 } from '../../base/bytes.ts';
+import { fromLatin1, fromUtf8, latin1 } from '../../base/bytes.ts';
 import { readQueryStatus } from '../../mysql-bridge/formats/binlog/query-status.ts';
 import type { CommittedStatement } from '../../mysql-bridge/formats/sql/committed-statement.ts';
 import {
@@ -6,6 +6,7 @@ import {
   StatementFeed,
   type StatementFeedOptions,
 } from '../../mysql-bridge/replication/ledger/statement-feed.ts';
+import { correctAccountStatement } from '../../mysql-bridge/replication/replay/statements/accounts.ts';
 import { loggedDialect } from '../../mysql-bridge/replication/replay/statements/statement-text.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { ProxyAudit } from '../../proxy/options.ts';
@@ -45,13 +46,22 @@ export function statementFeed(
 }
 
 function committedStatement({ query, ...origin }: FedStatement): CommittedStatement {
-  const status = readQueryStatus(query.statusVariables);
+  const { clientCollation, sqlMode } = readQueryStatus(query.statusVariables);
+  const schema = fromUtf8(query.schema);
+  // MySQL prints some values of an account with wrong quotes, after which they look like names.
+  const logged = correctAccountStatement({
+    text: fromLatin1(query.statement),
+    schema,
+    sqlMode,
+    clientCollation,
+    connectionCollation: clientCollation,
+    copiesTemporaryTable: false,
+  });
   return {
     ...origin,
-    // A view would take all events of the transaction along to the workers.
-    text: new Uint8Array(query.statement),
-    collation: status.clientCollation,
-    dialect: loggedDialect(status),
-    schema: fromUtf8(query.schema),
+    text: latin1(logged.text),
+    collation: logged.clientCollation,
+    dialect: loggedDialect(logged),
+    schema,
   };
 }

@@ -1,4 +1,5 @@
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { type SqlDialect, usualDialect } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ProxyClientError } from './client-error.ts';
 import type { SessionEffect, SessionMachineOptions } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';
@@ -14,10 +15,10 @@ const preparedHeadBytes = wireHeaderBytes + 5;
 interface SqlText {
   /** Null if the command has no SQL. */
   readonly text: Uint8Array | null;
-  readonly hasEscapes: boolean;
+  readonly dialect: SqlDialect;
 }
 
-const nothing: SqlText = { text: null, hasEscapes: true };
+const nothing: SqlText = { text: null, dialect: usualDialect };
 
 /**
  * Tracks the statement that a session is running, to find statements that crash MySQL. Its digest
@@ -78,8 +79,8 @@ export class RunningStatement {
   }
 
   get #digest(): string | null {
-    const { text, hasEscapes } = this.#sql;
-    return text === null ? null : statementDigest(text, { hasEscapes });
+    const { text, dialect } = this.#sql;
+    return text === null ? null : statementDigest(text, dialect);
   }
 }
 

@@ -25,6 +25,7 @@ import type {
   SessionPhase,
   SessionRecord,
 } from './session-types.ts';
+import type { StatementKind } from './statement-kind.ts';
 import { isAtMovablePoint, isInDoubt, isTurnOver, mayTake, type Turn } from './turn.ts';
 import { type CommandRule, checkRule, queryRule } from './wire/command-table.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
@@ -336,8 +337,8 @@ export class SessionMachine {
 
   readonly #admit = (run: Run): AdmissionVerdict => {
     const text = this.#guard.textOf(run);
-    const { prepared } = this.#commands;
-    return this.#options.admission?.admit(run, text, () => prepared.kindOf(run, text)) ?? 'pass';
+    const kind = (): StatementKind => this.#commands.prepared.kindOf(run, text);
+    return this.#options.admission?.admit(run, text, kind, this.#guard.reading) ?? 'pass';
   };
 
   #takeRun(run: Run, gate: GateView): void {

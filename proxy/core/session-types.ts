@@ -1,6 +1,7 @@
 import type { NodeQuestion } from '../../mysql-bridge/formats/protocol/definition-question.ts';
 import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
+import type { SqlDialect } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { AuditListener } from './audit/audit-event.ts';
 import type { ClientErrorCode, KillNotice, ProxyClientError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
@@ -197,7 +198,12 @@ export type AdmissionVerdict = 'pass' | 'wait' | ProxyClientError;
 /** Decides when the commands of a session may begin: see `admission/admission-step.ts`. */
 export interface Admission {
   /** `text` is the command's SQL, if any. After `wait`, the next step asks again. */
-  admit(run: Run, text: Uint8Array | null, kind: () => StatementKind): AdmissionVerdict;
+  admit(
+    run: Run,
+    text: Uint8Array | null,
+    kind: () => StatementKind,
+    dialect: SqlDialect,
+  ): AdmissionVerdict;
   /** The latest command or login is over, also if it was refused after it had passed. */
   answered(answer: Omit<StepAnswer, 'isAnswered'>, kind: StatementKind): void;
 }

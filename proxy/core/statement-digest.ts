@@ -1,6 +1,11 @@
 import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
-import { SqlLexer, type SqlToken } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
+import {
+  type SqlDialect,
+  SqlLexer,
+  type SqlToken,
+  usualDialect,
+} from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 
 /** Only this much of a statement is read. Statements that differ later get the same digest. */
 const textBytesMax = 16 * 1024;
@@ -13,15 +18,12 @@ const neverNamed: readonly string[] = ['commit', 'rollback', 'begin', 'start', '
  * Returns a statement without its literal values, like MySQL's DIGEST_TEXT. Returns null for an
  * empty statement, and for a command that only begins or ends a transaction.
  */
-export function statementDigest(
-  text: Uint8Array,
-  options: { readonly hasEscapes: boolean },
-): string | null {
+export function statementDigest(text: Uint8Array, dialect: Partial<SqlDialect>): string | null {
   const words: string[] = [];
   const lexer = new SqlLexer((token) => {
     if (words.length < tokensMax) add(words, wordOf(token));
   });
-  lexer.hasEscapes = options.hasEscapes;
+  lexer.dialect = { ...usualDialect, ...dialect };
   lexer.push(text.subarray(0, textBytesMax));
   lexer.end();
   const verbs = words.filter((word, at) => word !== ';' && (words[at - 1] ?? ';') === ';');

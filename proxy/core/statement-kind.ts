@@ -1,4 +1,5 @@
-import { fromUtf8 } from '../../base/bytes.ts';
+import { fromLatin1, fromUtf8 } from '../../base/bytes.ts';
+import { tokensOf } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 
 /**
  * The kind of a statement, by its first word. An unrecognised statement is `other`, which all
@@ -22,8 +23,8 @@ export type StatementKind =
   | 'none'
   | 'other';
 
-/** Matches the first words after blanks, brackets and non-executable comments. */
-const firstWords = /^(?:[\s(]|\/\*[^!+*][^*]*\*\/)*([a-z]+)((?:\s+work)?\s+to\b)?/i;
+/** Matches the first word after what no setting affects: blanks, brackets and plain comments. */
+const firstWord = /^(?:[\s(]|\/\*[^!+*][^*]*\*\/)*([a-z]+)/i;
 const wordBytesMax = 256;
 const kinds: ReadonlyMap<string, StatementKind> = new Map([
   ['begin', 'begin'],
@@ -40,7 +41,6 @@ const kinds: ReadonlyMap<string, StatementKind> = new Map([
   ['replace', 'write'],
   ['savepoint', 'savepoint'],
   ['release', 'savepoint'],
-  ['rollback to', 'savepoint'],
   ['set', 'set'],
   ['prepare', 'prepare'],
 ]);
@@ -51,10 +51,21 @@ const fromClause = /\bfrom\b/i;
 /** `isWhole`: the text is the whole statement, not only its beginning. */
 export function kindOf(text: Uint8Array, isWhole: boolean): StatementKind {
   const head = fromUtf8(text.subarray(0, wordBytesMax));
-  const [, word = '', to] = firstWords.exec(head) ?? [];
-  const kind = kinds.get(word.toLowerCase() + (to === undefined ? '' : ' to')) ?? 'other';
+  const [begin = '', word = ''] = firstWord.exec(head) ?? [];
+  const kind = kinds.get(word.toLowerCase()) ?? 'other';
+  if (kind === 'rollback' && begin.length < text.length) return kindOfRollback(text, isWhole);
   if (kind !== 'read') return kind;
   const sql = text.length > wordBytesMax ? fromUtf8(text) : head;
   if (!isWhole || locking.test(sql)) return 'locking-read';
   return fromClause.test(sql) ? 'table-read' : 'read';
+}
+
+/** The server decides what a versioned comment is, and the character set what other bytes are. */
+function kindOfRollback(text: Uint8Array, isWhole: boolean): StatementKind {
+  const sql = fromLatin1(text.subarray(0, wordBytesMax));
+  const [, second, third] = tokensOf(sql).map((token) => token.text);
+  const isClear = !/\/\*!|[\x80-\xff]/.test(sql);
+  const next = second === 'work' ? third : second;
+  if (next === 'to' && !sql.includes('/*!')) return 'savepoint';
+  return isClear && isWhole && text.length <= wordBytesMax ? 'rollback' : 'other';
 }

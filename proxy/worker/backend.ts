@@ -156,10 +156,20 @@ export class Backend {
     }
   }
 
-  /** MySQL would keep the session's locks until the running statement ends. */
-  killStatement(connectionId: number | null): void {
-    if (this.#isRunningLocally && connectionId !== null)
-      void this.#host.main.ask('killAbandoned', connectionId);
+  /** The node that has forwarded the session has ended it, or its link `isBroken`. */
+  forwarderGone(
+    connectionId: number | null,
+    { isBroken = false }: Pick<SessionSocket, 'isBroken'>,
+  ): void {
+    if (connectionId === null) return;
+    // MySQL would keep the session's locks until the running statement ends.
+    if (isBroken && this.#isRunningLocally) void this.#host.main.ask('killAbandoned', connectionId);
+    // That node may never learn what the latest command has changed.
+    if (this.isLocal && this.#mark !== null && (isBroken || this.#isBusy))
+      this.#host.audit?.servedIds.giveUp(
+        { term: this.#mark.term, connectionId },
+        this.#commandAfter,
+      );
   }
 
   /** In the phase `quit`, a COM_QUIT is on its way, and should still arrive. */

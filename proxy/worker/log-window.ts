@@ -20,14 +20,14 @@ export class LogWindow {
   /** The events of those statements, in the order of the log. */
   readonly events: AuditEvent[] = [];
   readonly connectionId: number;
-  readonly #start: WindowStart;
+  readonly start: WindowStart;
   /** The commit index when the command ended. */
   #upTo = Number.POSITIVE_INFINITY;
   /** The server may go on with the command, and commit more after its session has ended. */
   #isAbandoned = false;
 
   constructor(start: WindowStart) {
-    this.#start = start;
+    this.start = start;
     this.connectionId = start.connectionId;
   }
 
@@ -38,7 +38,7 @@ export class LogWindow {
 
   /** Takes statements of this connection id. Returns whether any of them belongs to the command. */
   take(statements: readonly CommittedStatement[]): boolean {
-    const { after, term } = this.#start;
+    const { after, term } = this.start;
     const own = statements.filter(
       (one) =>
         one.term === term && one.index > after && (one.index <= this.#upTo || this.#isAbandoned),
@@ -49,7 +49,7 @@ export class LogWindow {
 
   /** `partial`: some of the entries were skipped, and will not be sent. */
   state(seen: SeenRange): 'waiting' | 'complete' | 'partial' {
-    const { after } = this.#start;
+    const { after } = this.start;
     if (this.#upTo <= after) return 'complete';
     if (seen.upTo < this.#upTo) return 'waiting';
     return seen.after <= after ? 'complete' : 'partial';

@@ -1,3 +1,4 @@
+import type { SqlDialect } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { AccountSettings } from '../core/admission/account-settings.ts';
 import { admissionStep } from '../core/admission/admission-step.ts';
 import { type CommandWeight, weightOf } from '../core/admission/command-weight.ts';
@@ -71,9 +72,16 @@ export class SessionAdmission implements Admission {
     this.#staleness = new SessionStaleness(staleMs);
   }
 
-  admit(run: Run, text: Uint8Array | null, kind: () => StatementKind): AdmissionVerdict {
+  admit(
+    run: Run,
+    text: Uint8Array | null,
+    kind: () => StatementKind,
+    dialect: SqlDialect,
+  ): AdmissionVerdict {
     if (this.#requests > 0) return 'wait';
-    return this.#session.server()?.isLocal === true ? this.#decide(run, text, kind) : 'pass';
+    return this.#session.server()?.isLocal === true
+      ? this.#decide(run, text, kind, dialect)
+      : 'pass';
   }
 
   answered(answer: Omit<StepAnswer, 'isAnswered'>, kind: StatementKind): void {
@@ -125,15 +133,24 @@ export class SessionAdmission implements Admission {
     else this.#killQuery(() => slot?.releaseSlot());
   }
 
-  #decide(run: Run, text: Uint8Array | null, kind: () => StatementKind): Decision {
+  #decide(
+    run: Run,
+    text: Uint8Array | null,
+    kind: () => StatementKind,
+    dialect: SqlDialect,
+  ): Decision {
     const isReplica = this.#session.server()?.isLocalReplica === true;
-    const refusal = isReplica ? this.#staleness.read(run, text) : null;
+    const refusal = isReplica ? this.#staleness.read(run, text, dialect) : null;
     if (refusal !== null) return refusal;
-    if (!isReplica && this.#host.gate.isDiskFull && needsSpace(kind(), text))
+    if (!isReplica && this.#host.gate.isDiskFull && needsSpace(kind(), text, dialect))
       return this.#decided({ code: 'PROXY_DISK_FULL' });
     const account = this.#host.admission.accountOf(this.#session.login().user);
     if (account !== undefined || this.#staleness.isChosen)
-      return this.#weigh(weightOf(run, text), { kind: kind(), text, isWhole: run.isLast }, account);
+      return this.#weigh(
+        weightOf(run, text, dialect),
+        { kind: kind(), text, isWhole: run.isLast },
+        account,
+      );
     this.#transaction.startWork();
     return this.#decided('pass');
   }

@@ -181,7 +181,7 @@ export class SessionTable implements SessionHost {
 
   /** No time-out is pending, so sweeps can stop until the next session arrives. */
   get isIdle(): boolean {
-    return this.isEmpty && this.readers.stage === 'none' && this.audit?.isWaiting !== true;
+    return this.isEmpty && this.readers.stage === 'none' && this.audit?.isIdle !== false;
   }
 
   /** `origin` is the client's address; null if the forwarding node did not send it. */

@@ -478,8 +478,10 @@ export class Session {
   /** Destroys the session at once, without flushing. */
   #drop(): void {
     if (this.#state === 'closed') return;
-    if (this.#client.socket.isBroken) this.#server?.killStatement(this.#machine.login.connectionId);
-    this.#machine.audit?.clientGone(this.#client.socket.refusal ?? null);
+    const { audit, login } = this.#machine;
+    if (isForwarding(this.port))
+      this.#server?.forwarderGone(login.connectionId, this.#client.socket);
+    audit?.clientGone(this.#client.socket.refusal ?? null);
     this.#detach();
     this.#state = 'closed';
     this.#client.socket.destroy();

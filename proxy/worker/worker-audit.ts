@@ -5,7 +5,7 @@ import type {
   StatementBatch,
 } from '../../mysql-bridge/formats/sql/committed-statement.ts';
 import type { AuditedEnd, AuditListener } from '../core/audit/audit-event.ts';
-import { loggedEvent, needsLog, reconciled } from '../core/audit/logged-changes.ts';
+import { needsLog, reconciled } from '../core/audit/logged-changes.ts';
 import type { AuditSettings } from '../options.ts';
 import type { SharedServedIds } from '../shared-served-ids.ts';
 import { AuditBatches } from './audit-batches.ts';
@@ -14,6 +14,7 @@ import { accessOf, isForwarding } from './binding.ts';
 import type { LogWindow, SeenRange } from './log-window.ts';
 import { accountOf, RecordedSession, type SessionView } from './recorded-session.ts';
 import { type Arrival, peerOf } from './session-client.ts';
+import { UnclaimedChanges } from './unclaimed-changes.ts';
 
 export interface WorkerAuditOptions extends AuditSettings {
   readonly servedIds: SharedServedIds;
@@ -50,7 +51,6 @@ const runningAfterMs = 500;
 const waitMsMax = scaledDeadline(30_000);
 const waitingMax = 20_000;
 const unfinishedMax = 1000;
-const nobody = { port: null, session: null, account: null, client: null } as const;
 
 /**
  * Collects the audit records of a worker's sessions, and completes them from the Raft log. No
@@ -69,6 +69,7 @@ export class WorkerAudit {
   #waitingCount = 0;
   /** The latest commands that are recorded, although the log may still bring their statements. */
   readonly #unfinished = new Map<LogWindow, AuditedAction>();
+  readonly #unclaimed: UnclaimedChanges;
   #seen: SeenRange = { after: 0, upTo: 0 };
 
   constructor(options: WorkerAuditOptions) {
@@ -76,12 +77,18 @@ export class WorkerAudit {
     this.servedIds = options.servedIds;
     this.#options = options;
     this.#batches = new AuditBatches(node, post);
+    this.#unclaimed = new UnclaimedChanges(options);
     this.#chosen = everyStatementOf === 'all' ? 'all' : new Set(everyStatementOf);
     this.#idPrefix = Math.round(options.wallMs()).toString(36);
   }
 
   get isWaiting(): boolean {
     return this.#waitingCount > 0;
+  }
+
+  /** Nothing needs a sweep. */
+  get isIdle(): boolean {
+    return !this.isWaiting && !this.#unclaimed.isHolding;
   }
 
   /** Undefined for a session that the proxy of another node forwards, and records itself. */
@@ -120,6 +127,7 @@ export class WorkerAudit {
     for (const [session, { dueMs }] of this.#running)
       if (dueMs !== null && dueMs <= nowMs) this.#markRunning(session);
     this.#recordWaiting(nowMs);
+    for (const record of this.#unclaimed.sweep()) this.#batches.add(record);
     this.#batches.flush();
   }
 
@@ -127,7 +135,7 @@ export class WorkerAudit {
   close(): void {
     for (const session of this.#running.keys()) this.#end(session, session.running);
     this.#recordWaiting(Number.POSITIVE_INFINITY);
-    this.#batches.flush();
+    this.sweep();
   }
 
   #begin(session: RecordedSession): void {
@@ -189,11 +197,16 @@ export class WorkerAudit {
     window.events.length = 0;
     this.#unfinished.set(window, action);
     const [oldest] = this.#unfinished.keys();
-    if (this.#unfinished.size > unfinishedMax && oldest) this.#unfinished.delete(oldest);
+    if (this.#unfinished.size <= unfinishedMax || oldest === undefined) return;
+    this.#unfinished.delete(oldest);
+    this.servedIds.giveUp(oldest.start, oldest.start.after);
   }
 
   #recordsOf({ action, end, isBlind, window }: Omit<EndedWork, 'dueMs'>): readonly AuditRecord[] {
-    const isComplete = !isBlind && (window?.state(this.#seen) ?? 'complete') === 'complete';
+    // The server may go on with the command for longer than this node runs.
+    const mayGoOn = end.isAbandoned && end.events.some(({ outcome }) => outcome === 'unknown');
+    const isRead = (window?.state(this.#seen) ?? 'complete') === 'complete';
+    const isComplete = !isBlind && isRead && !(window !== null && mayGoOn);
     const events = reconciled(end, window?.events ?? [], { isComplete });
     return events.map((event) => recordOf(action, event));
   }
@@ -219,17 +232,10 @@ export class WorkerAudit {
       if (!takes(window)) continue;
       for (const event of window.events.splice(0)) this.#batches.add(recordOf(action, event));
     }
-    if (this.#options.recordsUnserved) this.#recordUnserved(statements);
-  }
-
-  /** The primary's node records what root, an event or the node itself has changed. */
-  #recordUnserved(statements: readonly CommittedStatement[]): void {
+    if (!this.#options.recordsUnserved) return;
     for (const statement of statements) {
-      const { connectionId, index, isOwnTerm, isRecovered } = statement;
-      if (!isRecovered && (!isOwnTerm || this.servedIds.covers(statement, index))) continue;
-      const action = { ...nobody, connectionId, timeMs: this.#options.wallMs() };
-      const record = recordOf(action, loggedEvent(statement));
-      this.#batches.add(isRecovered ? { ...record, recovered: true } : record);
+      const record = this.#unclaimed.take(statement);
+      if (record !== null) this.#batches.add(record);
     }
   }
 }

@@ -212,6 +212,32 @@ test("no acknowledged change of a procedure goes unrecorded when its client's no
   expect(records.length).toBeGreaterThan(ordinary.length);
 });
 
+test.each(['SIGTERM', 'SIGKILL'] as const)(
+  "the primary's node records what a procedure changes while its client's node gets %s",
+  async (signal) => {
+    const { leader, follower } = await roles();
+    const root = await connectRoot(leader);
+    onTestFinished(() => root.destroy());
+    await using app = await connectApp(cluster, follower.readWritePort);
+    await app.query(`CREATE PROCEDURE shop.${signal}() BEGIN CREATE VIEW early_${signal} AS SELECT 1;
+      DO GET_LOCK('${signal}', 600); CREATE VIEW late_${signal} AS SELECT 1; END`);
+    await root.query(`DO GET_LOCK('${signal}', 0)`);
+    const call = app.execute(`CALL shop.${signal}()`).catch(() => null);
+    const running = join(follower.directory, 'audit-running.jsonl');
+    await until(() => readFileSync(running, 'utf8').includes(`\`early_${signal}`), 'the call runs');
+    kill((await cluster.nodeStatus(follower.id)).pid, signal);
+    await call;
+    await root.query(`DO RELEASE_LOCK('${signal}')`);
+    // The primary's node kills the statement of a node that has died.
+    const view = `\`${signal === 'SIGTERM' ? 'late' : 'early'}_${signal}`;
+    const isView = ({ statement = '' }: AuditLine): boolean => statement.includes(view);
+    await until(() => readAuditLog(leader.directory).some(isView), 'the view has a record');
+    expect((await recordsWith(`CALL shop.${signal}`)).map(summaryOf)).toEqual([
+      expect.stringMatching(/^change unknown .*unread.*: CALL/),
+    ]);
+  },
+);
+
 test('each node records a new password that it checks itself', async () => {
   writeFileSync(join(cluster.directory, 'binlog.password'), 'Rotated-2027\n');
   const records = await eventually(async () => {

@@ -283,6 +283,7 @@ describe.each(bothWays)('%s', (_title, node) => {
     expect(await recordsOf(work)).toEqual([
       'change ok gtid: DROP TABLE `t`',
       expect.stringMatching(/^change ok gtid: CREATE USER 'bob'@'%'/),
+      'change unknown unread: CALL q()',
       'change ok gtid: DROP TABLE `Orders`',
     ]);
   });
@@ -440,7 +441,7 @@ describe.each(bothWays)('%s', (_title, node) => {
       [untracked, "SET sql_mode = CONCAT('ANSI')", 'DROP TABLE IF EXISTS gone, "Orders"'],
       'DROP TABLE IF EXISTS "Orders","gone"',
     ],
-    ['a blank of latin1', ['SET NAMES latin1', `DO 1 --\xa0;DO '\n; ${drop} -- '`], logged],
+    ['a blank of latin1', ['SET NAMES latin1', `DO 1 --\xa0;DO '\n; ${drop} -- '`], drop],
   ])('a change is not hidden by %s', async (_name, commands, statement) => {
     const lines = await recordsOfBytes(commands.map(sqlCommand));
     const read = lines.filter(({ unread }) => unread === undefined);

@@ -52,6 +52,12 @@ export class AuditedServer implements AsyncDisposable {
     return this.#proxyOf(node).connect({ database: 'app', ...options });
   }
 
+  /** Ends the follower's proxy, as a stop of its node does. */
+  async stopFollower(): Promise<void> {
+    await this.#proxyOf('n2').proxy.close();
+    this.#proxies.delete('n2');
+  }
+
   connectDirectly(): Promise<Connection> {
     return this.#node.mysql.connect();
   }

@@ -132,6 +132,11 @@ const rawCapabilities =
   Capability.psMultiResults |
   Capability.localFiles;
 
+interface RawLogin {
+  readonly deprecatesEof: boolean;
+  readonly user?: string;
+}
+
 /**
  * Logs in as `raw`, pipelines all commands and a quit, and returns everything that the server sent
  * after the login. The server handles them in order, so responses need not be parsed.
@@ -139,8 +144,15 @@ const rawCapabilities =
 export async function rawDialogue(
   port: number,
   commands: readonly Uint8Array[],
-  options: { readonly deprecatesEof: boolean; readonly user?: string },
+  options: RawLogin,
 ): Promise<Uint8Array> {
+  const stream = await rawLogin(port, options);
+  stream.socket.write(concatBytes([...commands, encodePacket(new Uint8Array([1]), 0)]));
+  return await stream.rest();
+}
+
+/** The account must have an empty password. */
+export async function rawLogin(port: number, options: RawLogin): Promise<RawStream> {
   const socket = connect({ host: '127.0.0.1', port, noDelay: true });
   const stream = new RawStream(socket);
   await stream.packet();
@@ -157,6 +169,5 @@ export async function rawDialogue(
   });
   socket.write(encodePacket(answer, 1));
   await stream.packet();
-  socket.write(concatBytes([...commands, encodePacket(new Uint8Array([1]), 0)]));
-  return await stream.rest();
+  return stream;
 }

@@ -40,7 +40,7 @@ const commandBytesMax = 1024;
 const empty = new Uint8Array();
 const lineComment = /^(?:#|--(?:[^!-\xff]|$))/;
 /** The server does not execute MariaDB's `/*M!`, or a comment with one of its version numbers. */
-const blockComment = /^\/\*(?!!)|^\/\*![1-9]\d{5}/;
+const blockComment = /^\/\*(?!!)|^\/\*!(?:1\d{5}|999999)/;
 const toolMessage = /^(?:[\w/.-]*(?:mysql(?:dump|pump)?|mariadb(?:-dump)?)(?:\.exe)?|warning): /i;
 /**
  * A password prompt that was redirected into the dump, and the byte-order mark of a joined file.

@@ -1,4 +1,4 @@
-import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { byteClassesOf } from '../../../mysql-bridge/formats/sql/byte-classes.ts';
 import { usualDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { removeMissingModes, replaceCollationAt, replaceCollations } from './other-dialects.ts';
 import type { InputDialect, ParsedSql, TokenRange } from './parsed-sql.ts';
@@ -82,9 +82,17 @@ export class SettingsTracker {
   #dialect: InputDialect | null = null;
   /** Null: the variable holds a setting's default. */
   readonly #saved = new Map<string, string | null>();
+  readonly #serverVersion: number;
 
-  /** `characterSet` is what the user gave as `--default-character-set`. */
-  constructor(characterSet: string | null = null) {
+  /**
+   * `characterSet` is what the user gave as `--default-character-set`. `serverVersion` is that of
+   * the cluster; a text that a server has printed needs none.
+   */
+  constructor(
+    characterSet: string | null = null,
+    serverVersion: number = usualDialect.serverVersion,
+  ) {
+    this.#serverVersion = serverVersion;
     if (characterSet !== null) this.#setNames(characterSet, '');
   }
 
@@ -94,7 +102,7 @@ export class SettingsTracker {
   }
 
   get dialect(): InputDialect {
-    this.#dialect ??= dialectOf(this.#settings);
+    this.#dialect ??= dialectOf(this.#settings, this.#serverVersion);
     return this.#dialect;
   }
 
@@ -150,7 +158,7 @@ export class SettingsTracker {
   }
 }
 
-function dialectOf(settings: DumpSettings): InputDialect {
+function dialectOf(settings: DumpSettings, serverVersion: number): InputDialect {
   const mode = settings.get('sql_mode') ?? '';
   // `REPLACE(@@sql_mode, 'NAME', '')` mentions a mode in order to remove it.
   const has = (name: string): boolean =>
@@ -158,10 +166,10 @@ function dialectOf(settings: DumpSettings): InputDialect {
   const client = settings.get('character_set_client') ?? 'utf8mb4';
   const encoding = client.replaceAll(/\W/g, '').toLowerCase();
   return {
-    ...usualDialect,
+    serverVersion,
     hasEscapes: !has('NO_BACKSLASH_ESCAPES'),
     hasAnsiQuotes: has('ANSI(?:_QUOTES)?'),
-    characterSet: doubleByteSetOf(encoding),
+    characterSet: byteClassesOf(encoding),
     encoding,
   };
 }

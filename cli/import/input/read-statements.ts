@@ -22,8 +22,9 @@ const sourceDepthMax = 16;
 export async function* readFiles(
   files: readonly InputFile[],
   characterSet: string | null,
+  serverVersion?: number,
 ): AsyncGenerator<PartBatch> {
-  const tracker = new SettingsTracker(characterSet);
+  const tracker = new SettingsTracker(characterSet, serverVersion);
   for (const file of files) yield* readFile(file, tracker, 0);
 }
 

@@ -1,6 +1,8 @@
-import { fromLatin1, latin1 } from '../../../base/bytes.ts';
+import { latin1 } from '../../../base/bytes.ts';
 import { closingQuoteAt } from '../../../base/quoted-text.ts';
-import { type DoubleByteSet, SecondByteMask } from './double-byte-sets.ts';
+import { ByteClass, type ByteClasses, isPair, usualClasses } from './byte-classes.ts';
+import { CommentReader } from './sql-comments.ts';
+import { NumberContext } from './sql-numbers.ts';
 
 /** One token of a statement. */
 export interface SqlToken {
@@ -28,25 +30,30 @@ export interface SqlDialect {
   readonly hasEscapes: boolean;
   /** Under ANSI_QUOTES, double quotes enclose a name, in which a backslash escapes nothing. */
   readonly hasAnsiQuotes: boolean;
-  readonly characterSet: DoubleByteSet | null;
-  /** 80411 for MySQL 8.4.11. The server skips versioned comments with a higher number. */
+  /** See `byteClassesOf`. */
+  readonly characterSet: ByteClasses | null;
+  /** 80411 for MySQL 8.4.11, 260700 for 26.7.0. The server skips comments with a higher number. */
   readonly serverVersion: number;
 }
 
 /**
- * MySQL's default settings. The version is above MySQL 9, and below MariaDB's six-digit versions.
+ * MySQL's default settings, in which every versioned comment counts as code. That is exact for a
+ * text that a server has logged or stored, because it blanks the `!` of each comment that it skips.
+ * A text that has yet to run needs the version of its server.
  */
 export const usualDialect: SqlDialect = {
   hasEscapes: true,
   hasAnsiQuotes: false,
   characterSet: null,
-  serverVersion: 99_998,
+  serverVersion: 999_999,
 };
 
 /** The lexer's state between two bytes. */
 type State =
   | 'code'
   | 'word'
+  /** After digits and a dot. */
+  | 'point'
   | 'quoted'
   /** After a backslash within quotes. */
   | 'escaped'
@@ -57,21 +64,11 @@ type State =
   | 'quoted-by-tag'
   | 'slash'
   | 'star'
-  /** After the opening of a comment, which may be a versioned one. */
-  | 'opened'
-  | 'version'
   | 'comment'
-  | 'comment-star'
-  /** In a versioned comment that the server skips. Only such a comment can contain another. */
-  | 'skipped'
-  | 'skipped-star'
-  | 'skipped-slash'
   | 'dash'
   | 'dashes'
   | 'line-comment';
 
-/** A version has five digits, or six if white space follows. */
-const versionDigitsMax = 6;
 /** From MySQL 8.1 on, `$tag$ … $tag$` quotes the body of a JavaScript program. */
 const dollarQuotesSince = 80_100;
 /** A longer token is truncated. */
@@ -79,92 +76,90 @@ export const tokenBytesMax: number = 64 * 1024;
 
 const byte = (character: string): number => character.charCodeAt(0);
 const dollar = byte('$');
+const dot = byte('.');
+const backslash = byte('\\');
 const quoteKinds: ReadonlyMap<number, SqlToken['kind']> = new Map([
   [byte("'"), 'text'],
   [byte('"'), 'either'],
   [byte('`'), 'name'],
 ]);
 
-/** 1: part of a word; 2: blank; 0: anything else. */
-const classes = Uint8Array.from({ length: 256 }, (_, code) => {
-  const isBlank = code === 0x20 || (code >= 0x09 && code <= 0x0d);
-  if (isBlank) return 2;
-  return code >= 0x80 || /[\w$]/.test(String.fromCharCode(code)) ? 1 : 0;
-});
-
-const blanks = classes.map((kind) => Number(kind === 2));
-/** Has 1 for the bytes that neither end a statement, nor delimit quoted text or a comment. */
-const inert = classes.map((_, code) => Number(!`;/*-#'"\`$`.includes(String.fromCharCode(code))));
-
 /**
  * Splits SQL into tokens as MySQL does (`sql/sql_lex.cc`). The input may arrive in chunks of any
  * size, and only the current token is buffered. Comments are skipped, except for the versioned ones
- * that the server executes.
+ * that the server executes. `test/integration/sql-lexer.test.ts` compares it with a real server.
  */
 export class SqlLexer {
   /** While this is set, only the ends of statements are reported. */
   isSkipping = false;
+  /** Once this is set, the rest of the text is ignored. */
+  isStopped = false;
   /** May change between two statements of one text. */
   dialect: SqlDialect = usualDialect;
+  /** A backslash has stood outside of quotes, which is a syntax error. */
+  hasStrayBackslash = false;
+  /** A word was too long to tell whether it opens a dollar quote. */
+  hasLongTag = false;
   readonly #onToken: TokenListener;
-  readonly #onHint: ((hint: string) => void) | undefined;
-  readonly #mask = new SecondByteMask();
-  /** The piece that is being read, without the mask. */
+  readonly #comments: CommentReader;
+  readonly #numbers = new NumberContext();
+  /** The piece that is being read. */
   #piece: Uint8Array = new Uint8Array();
   /** How many bytes of the text came before that piece. */
   #offset = 0;
   /** Offset of the current token. */
   #start = 0;
-  /** The text of the optimizer hint that is being read; null outside of one. */
-  #hint: string | null = null;
+  /** The offsets after the latest token, and after the latest comment or version. */
+  #end = 0;
+  #commentEnd = -1;
   #state: State = 'code';
   #quote = 0;
   #text = '';
-  #digits = '';
   /** The opening dollar quote, and how much of the closing one has been read. */
   #tag = '';
   #tagMatched = 0;
   /** The last byte of the previous piece. */
   #lastByte = 0;
-  /** Inside a versioned comment that the server executes. */
-  #isInVersion = false;
-  #afterComment: 'code' | 'skipped' = 'code';
+  /** In a double-byte character set: the previous byte of the token, unless it ended a pair. */
+  #firstByte = 0;
 
   /** `onHint` gets the text of each optimizer hint, also while tokens are skipped. */
   constructor(onToken: TokenListener, onHint?: (hint: string) => void) {
     this.#onToken = onToken;
-    this.#onHint = onHint;
-  }
-
-  get hasEscapes(): boolean {
-    return this.dialect.hasEscapes;
-  }
-
-  set hasEscapes(hasEscapes: boolean) {
-    this.dialect = { ...this.dialect, hasEscapes };
+    this.#comments = new CommentReader(onHint);
   }
 
   /** False while the next byte would be part of quoted text or of a comment. */
   get isInCode(): boolean {
-    return !/^(?:quoted|escaped|opened|comment|skipped|line-comment)/.test(this.#state);
+    if (this.#state === 'comment') return this.#comments.isAtVersion;
+    return !this.isInQuotes && this.#state !== 'line-comment';
+  }
+
+  get isInQuotes(): boolean {
+    return /^(?:quoted|escaped)/.test(this.#state);
+  }
+
+  /**
+   * Call this at a semicolon that is not part of a stored program. Returns whether it stands in a
+   * versioned comment, which MySQL 8 then forgets.
+   */
+  endStatement(): boolean {
+    const { isInVersion } = this.#comments;
+    this.#comments.isInVersion = false;
+    return isInVersion;
   }
 
   push(piece: Uint8Array): void {
     this.#piece = piece;
-    let at = 0;
-    while (at < piece.length) {
-      const { characterSet: set, hasEscapes } = this.dialect;
-      if (at > 0) this.#mask.reset();
-      const bytes = set === null ? piece : this.#mask.apply(piece, at, { set, hasEscapes });
-      while (at < piece.length && this.dialect.characterSet === set) at = this.#step(bytes, at);
-      this.#lastByte = bytes[piece.length - 1] ?? 0;
-    }
+    for (let at = 0; at < piece.length && !this.isStopped;) at = this.#step(piece, at);
+    this.#lastByte = piece[piece.length - 1] ?? this.#lastByte;
     this.#offset += piece.length;
   }
 
   /** Ends the text, and reports its last token. */
   end(): void {
-    if (this.#state === 'word' || this.#state === 'tag') this.#emit('word', 0);
+    if (this.#state === 'word' || this.#state === 'tag') this.#endWord();
+    else if (this.#state === 'point') this.#afterPoint(0);
     else if (this.#state === 'closing') this.#endQuoted(0);
     else if (this.#state === 'star') this.#mark('*');
     this.#state = 'code';
@@ -175,12 +170,22 @@ export class SqlLexer {
     this.#state = 'code';
     this.#text = '';
     this.#offset = 0;
+    this.#end = -1;
+    this.#commentEnd = -1;
     this.#lastByte = 0;
-    this.#hint = null;
-    this.#mask.reset();
-    this.#isInVersion = false;
-    this.#afterComment = 'code';
+    this.#comments.isInVersion = false;
     this.isSkipping = false;
+    this.isStopped = false;
+    this.hasStrayBackslash = false;
+    this.hasLongTag = false;
+  }
+
+  get #classes(): ByteClasses {
+    return this.dialect.characterSet ?? usualClasses;
+  }
+
+  #is(byteClass: number, code: number): boolean {
+    return ((this.#classes.flags[code] ?? 0) & byteClass) !== 0;
   }
 
   /** Returns the offset at which to continue. */
@@ -203,26 +208,30 @@ export class SqlLexer {
         return this.#quotedByTag(bytes, at);
       case 'comment':
         return this.#comment(bytes, at);
-      case 'skipped':
-      case 'skipped-star':
-      case 'skipped-slash':
-        return this.#skipped(bytes[at] ?? 0, at);
       case 'line-comment':
-        return this.#skipPast(bytes, at, { mark: '\n', state: 'code' });
+        return this.#lineComment(bytes, at);
       default:
         return this.#lookAhead(bytes[at] ?? 0, at);
     }
   }
 
   #code(bytes: Uint8Array, from: number): number {
+    const { flags } = this.#classes;
     let at = from;
     // What is skipped over need not be cut into words.
-    const passed = this.isSkipping ? inert : blanks;
-    while (at < bytes.length && passed[bytes[at] ?? 0] === 1) at += 1;
+    const passed = this.isSkipping ? ByteClass.inert : ByteClass.blank;
+    while (at < bytes.length && ((flags[bytes[at] ?? 0] ?? 0) & passed) !== 0) at += 1;
     if (at === bytes.length) return at;
     this.#start = this.#offset + at;
+    this.#firstByte = 0;
+    if (this.#start !== this.#end) this.#numbers.interrupt();
     const code = bytes[at] ?? 0;
-    if (classes[code] === 1) return this.#beginWord(bytes, at);
+    if (((flags[code] ?? 0) & ByteClass.letter) !== 0) return this.#beginWord(bytes, at);
+    this.#beginOther(code);
+    return at + 1;
+  }
+
+  #beginOther(code: number): void {
     if (quoteKinds.has(code)) {
       this.#state = 'quoted';
       this.#quote = code;
@@ -231,30 +240,80 @@ export class SqlLexer {
     else if (code === byte('-')) this.#state = 'dash';
     else if (code === byte('#')) this.#state = 'line-comment';
     else this.#mark(String.fromCharCode(code));
-    return at + 1;
+    this.hasStrayBackslash ||= code === backslash;
   }
 
   #word(bytes: Uint8Array, from: number): number {
+    const { flags, isDoubleByte } = this.#classes;
     let at = from;
-    while (at < bytes.length && classes[bytes[at] ?? 0] === 1) at += 1;
+    if (isDoubleByte) while (at < bytes.length && this.#takeLetter(bytes[at] ?? 0)) at += 1;
+    else
+      while (at < bytes.length && ((flags[bytes[at] ?? 0] ?? 0) & ByteClass.letter) !== 0) at += 1;
     this.#keep(from, at);
-    if (at < bytes.length) this.#emit('word', at);
+    if (at === bytes.length) return at;
+    if (bytes[at] === dot && this.#numbers.isInteger(this.#text)) {
+      this.#state = 'point';
+      return at + 1;
+    }
+    this.#endWord(at);
     return at;
+  }
+
+  /** Whether the byte continues a word. */
+  #takeLetter(code: number): boolean {
+    if (this.#numbers.isInVariable && this.#is(ByteClass.first, code)) {
+      if (this.#is(ByteClass.unpaired, code)) return true;
+      this.#numbers.interrupt();
+    }
+    return this.#takeSecond(code) || this.#is(ByteClass.letter, code);
+  }
+
+  /** Whether the byte is the second of a character. */
+  #takeSecond(code: number): boolean {
+    const isSecond = isPair(this.#classes, this.#firstByte, code);
+    this.#firstByte = isSecond ? 0 : code;
+    return isSecond;
   }
 
   #beginWord(bytes: Uint8Array, at: number): number {
     this.#state = 'word';
     if (bytes[at] !== dollar || this.dialect.serverVersion < dollarQuotesSince) return at;
     // After a dot or `@`, MySQL reads a name. While it skips, the lexer may be inside a word.
-    const previous = bytes[at - 1] ?? this.#lastByte;
-    if (classes[previous] === 1 || previous === byte('.') || previous === byte('@')) return at;
+    const previous = this.#start === this.#commentEnd ? 0 : (bytes[at - 1] ?? this.#lastByte);
+    if (this.#is(ByteClass.letter, previous) || previous === dot || previous === byte('@'))
+      return at;
     this.#state = 'tag';
     this.#tag = '$';
     return this.#keep(at, at + 1);
   }
 
+  /** A number and the name that follows it are two words. */
+  #endWord(end = 0): void {
+    const text = this.#text;
+    const digits = this.#numbers.digitsOf(text);
+    this.#numbers.takeWord(text, digits);
+    if (digits > 0 && digits < text.length) {
+      this.#text = text.slice(0, digits);
+      this.#emit('word', this.#start + digits - this.#offset);
+      this.#start += digits;
+      this.#text = text.slice(digits);
+    }
+    this.#emit('word', end);
+  }
+
+  /** A dot without a fraction belongs to its number, so the next word does not seem qualified. */
+  #afterPoint(code: number, at = 0): number {
+    const hasFraction = code >= byte('0') && code <= byte('9');
+    if (!hasFraction) this.#text += '.';
+    this.#endWord(hasFraction ? at - 1 : at);
+    this.#start = this.#end;
+    if (hasFraction) this.#mark('.');
+    return at;
+  }
+
   #openingTag(code: number, at: number): number {
-    if (classes[code] !== 1 || this.#tag.length >= tokenBytesMax) {
+    this.hasLongTag ||= this.#tag.length >= tokenBytesMax;
+    if (this.hasLongTag || !this.#takeLetter(code)) {
       this.#state = 'word';
       return at;
     }
@@ -269,10 +328,9 @@ export class SqlLexer {
   #quotedByTag(bytes: Uint8Array, from: number): number {
     const tag = this.#tag;
     let at = from;
-    for (; at < bytes.length && this.#tagMatched < tag.length; at += 1) {
-      const isNext = bytes[at] === tag.charCodeAt(this.#tagMatched);
-      this.#tagMatched = isNext ? this.#tagMatched + 1 : Number(bytes[at] === dollar);
-    }
+    // MySQL does not try the byte at which a match has failed as the start of another.
+    for (; at < bytes.length && this.#tagMatched < tag.length; at += 1)
+      this.#tagMatched = bytes[at] === tag.charCodeAt(this.#tagMatched) ? this.#tagMatched + 1 : 0;
     this.#keep(from, at);
     if (this.#tagMatched < tag.length) return at;
     if (this.#text.length < tokenBytesMax) this.#text = this.#text.slice(0, -tag.length);
@@ -282,12 +340,26 @@ export class SqlLexer {
 
   #quoted(bytes: Uint8Array, from: number): number {
     const quote = this.#quote;
-    const { hasEscapes, hasAnsiQuotes } = this.dialect;
-    const isName = quote === byte('`') || (hasAnsiQuotes && quote === byte('"'));
-    const at = closingQuoteAt(bytes, from, { quote, hasEscapes: hasEscapes && !isName });
+    const isName = quote === byte('`') || (this.dialect.hasAnsiQuotes && quote === byte('"'));
+    const hasEscapes = this.dialect.hasEscapes && !isName;
+    if (this.#classes.isDoubleByte) return this.#quotedPairs(bytes, from, hasEscapes);
+    const at = closingQuoteAt(bytes, from, { quote, hasEscapes });
     this.#keep(from, Math.min(at, bytes.length));
     if (at !== bytes.length) this.#state = at < bytes.length ? 'closing' : 'escaped';
     return at + 1;
+  }
+
+  /** A backslash escapes one byte, even the first of a character. */
+  #quotedPairs(bytes: Uint8Array, from: number, hasEscapes: boolean): number {
+    let at = from;
+    for (; at < bytes.length && this.#state === 'quoted'; at += 1) {
+      const code = bytes[at] ?? 0;
+      if (this.#takeSecond(code)) continue;
+      if (code === this.#quote) this.#state = 'closing';
+      else if (code === backslash && hasEscapes) this.#state = 'escaped';
+    }
+    this.#keep(from, this.#state === 'closing' ? at - 1 : at);
+    return at;
   }
 
   #closing(bytes: Uint8Array, at: number): number {
@@ -300,114 +372,57 @@ export class SqlLexer {
   }
 
   #endQuoted(end: number): void {
+    this.#numbers.interrupt();
     this.#emit(quoteKinds.get(this.#quote) ?? 'text', end);
   }
 
   #comment(bytes: Uint8Array, from: number): number {
-    const to = this.#skipPast(bytes, from, { mark: '*', state: 'comment-star' });
-    if (this.#hint !== null && this.#hint.length < tokenBytesMax)
-      this.#hint += fromLatin1(bytes.subarray(from, to));
-    return to;
+    const comments = this.#comments;
+    const at = comments.step(bytes, from, this.#classes.flags, this.dialect.serverVersion);
+    if (!comments.isClosed) return at;
+    this.#numbers.interrupt();
+    this.#commentEnd = this.#offset + at;
+    this.#start = this.#commentEnd - comments.digits.length;
+    this.#state = comments.digits === '' ? 'code' : 'word';
+    this.#text = this.isSkipping ? '' : comments.digits;
+    return at;
   }
 
-  #endComment(): void {
-    if (this.#hint !== null) this.#onHint?.(this.#hint);
-    this.#hint = null;
-    this.#state = this.#afterComment;
-    this.#afterComment = 'code';
-  }
-
-  #skipped(code: number, at: number): number {
-    if (code === byte('*') && this.#state === 'skipped-slash') {
-      this.#state = 'comment';
-      this.#afterComment = 'skipped';
-    } else if (code === byte('*')) this.#state = 'skipped-star';
-    else if (code !== byte('/')) this.#state = 'skipped';
-    else this.#state = this.#state === 'skipped-star' ? 'code' : 'skipped-slash';
-    return at + 1;
+  #lineComment(bytes: Uint8Array, from: number): number {
+    const found = bytes.indexOf(byte('\n'), from);
+    if (found === -1) return bytes.length;
+    this.#state = 'code';
+    return found + 1;
   }
 
   /** Handles the states that one more byte decides. */
   #lookAhead(code: number, at: number): number {
-    switch (this.#state) {
-      case 'slash':
-        return this.#decide(code === byte('*'), { state: 'opened', mark: '/', at });
-      case 'dash':
-        return this.#decide(code === byte('-'), { state: 'dashes', mark: '-', at });
-      case 'dashes':
-        return this.#afterDashes(code, at);
-      case 'star':
-        return this.#afterStar(code, at);
-      case 'opened':
-        this.#state = code === byte('!') ? 'version' : 'comment';
-        this.#digits = '';
-        this.#hint = code === byte('+') ? '' : null;
-        return this.#state === 'version' ? at + 1 : at;
-      case 'version':
-        return this.#version(code, at);
-      case 'comment-star':
-        if (code === byte('/')) this.#endComment();
-        else if (code !== byte('*')) this.#state = 'comment';
-        return at + 1;
-      default:
-        this.#state = 'code';
-        return at;
-    }
-  }
-
-  /** Two dashes begin a comment only before white space. Otherwise they are two minus signs. */
-  #afterDashes(code: number, at: number): number {
-    const isComment = classes[code] === 2 || code < 0x20 || code === 0x7f;
-    this.#state = isComment ? 'line-comment' : 'code';
-    if (!isComment) {
-      this.#mark('-');
-      this.#mark('-');
-    }
-    return at;
-  }
-
-  #afterStar(code: number, at: number): number {
-    const endsVersion = code === byte('/') && this.#isInVersion;
+    const state = this.#state;
+    if (state === 'point') return this.#afterPoint(code, at);
+    if (state === 'dashes') return this.#afterDashes(code, at);
     this.#state = 'code';
-    if (!endsVersion) {
-      this.#mark('*');
+    if (state === 'dash' && code === byte('-')) this.#state = 'dashes';
+    else if (state === 'slash' && code === byte('*')) {
+      this.#state = 'comment';
+      this.#comments.open();
+    } else if (state === 'star' && code === byte('/') && this.#comments.isInVersion)
+      this.#comments.isInVersion = false;
+    else {
+      this.#mark(String.fromCharCode(this.#piece[at - 1] ?? this.#lastByte));
       return at;
     }
-    this.#isInVersion = false;
     return at + 1;
   }
 
-  #decide(
-    isFound: boolean,
-    then: { readonly state: State; readonly mark: string; readonly at: number },
-  ): number {
-    this.#state = isFound ? then.state : 'code';
-    if (!isFound) this.#mark(then.mark);
-    return isFound ? then.at + 1 : then.at;
-  }
-
-  #version(code: number, at: number): number {
-    const isDigit = code >= byte('0') && code <= byte('9');
-    if (isDigit && this.#digits.length < versionDigitsMax) {
-      this.#digits += String.fromCharCode(code);
-      return at + 1;
+  /** Two dashes begin a comment only before a blank or a control character. */
+  #afterDashes(code: number, at: number): number {
+    if (this.#is(ByteClass.control, code)) this.#state = 'line-comment';
+    else {
+      // The second one may still begin a comment.
+      this.#mark('-');
+      this.#state = 'dash';
     }
-    const version = classes[code] === 2 ? this.#digits : this.#digits.slice(0, 5);
-    const isLater = Number(version) > this.dialect.serverVersion;
-    this.#isInVersion = !isLater;
-    this.#state = isLater ? 'skipped' : 'code';
     return at;
-  }
-
-  #skipPast(
-    bytes: Uint8Array,
-    from: number,
-    then: { readonly mark: string; readonly state: State },
-  ): number {
-    const found = bytes.indexOf(byte(then.mark), from);
-    if (found === -1) return bytes.length;
-    this.#state = then.state;
-    return found + 1;
   }
 
   #keep(from: number, to: number): number {
@@ -422,19 +437,17 @@ export class SqlLexer {
     const text = this.#text;
     this.#text = '';
     this.#state = 'code';
+    this.#end = this.#offset + end;
     if (this.isSkipping) return;
     const isFolded = kind === 'word' || kind === 'name';
-    this.#onToken(
-      { kind, text: isFolded ? lowerAscii(text) : text },
-      this.#start,
-      this.#offset + end,
-      text,
-    );
+    this.#onToken({ kind, text: isFolded ? lowerAscii(text) : text }, this.#start, this.#end, text);
   }
 
   #mark(text: string): void {
     const start = this.#start;
     this.#start += 1;
+    this.#end = this.#start;
+    this.#numbers.takeMark(text);
     if (!this.isSkipping || text === ';')
       this.#onToken({ kind: 'mark', text }, start, start + 1, text);
   }
@@ -458,15 +471,4 @@ export function tokensOf(
   lexer.push(latin1(text));
   lexer.end();
   return tokens;
-}
-
-/** The value of a quoted token. Control characters separate words as spaces do. */
-export function unquoted(token: SqlToken): string {
-  const quote = token.kind === 'either' ? '""' : "''";
-  return token.text
-    .replaceAll(quote, quote.charAt(0))
-    .replaceAll(/\\([\s\S])/g, (both, escaped: string) => {
-      if (/[_%]/.test(escaped)) return both;
-      return /[0bnrtZ]/.test(escaped) ? ' ' : escaped;
-    });
 }

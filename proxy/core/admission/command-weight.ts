@@ -1,6 +1,10 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
-import { type SqlToken, tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import {
+  type SqlDialect,
+  type SqlToken,
+  tokensOf,
+} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 
 /**
@@ -30,10 +34,10 @@ const weightsByWord: ReadonlyMap<string, CommandWeight> = new Map([
 ]);
 
 /** `text` is the SQL of the command, as much as has arrived; null if it carries none. */
-export function weightOf(run: Run, text: Uint8Array | null): CommandWeight {
+export function weightOf(run: Run, text: Uint8Array | null, dialect?: SqlDialect): CommandWeight {
   switch (run.code) {
     case CommandCode.query:
-      return text !== null && run.isLast ? weightOfText(text) : 'work';
+      return text !== null && run.isLast ? weightOfText(text, dialect) : 'work';
     case CommandCode.stmtExecute:
       return 'work';
     case CommandCode.stmtPrepare:
@@ -44,11 +48,11 @@ export function weightOf(run: Run, text: Uint8Array | null): CommandWeight {
   }
 }
 
-function weightOfText(text: Uint8Array): CommandWeight {
+function weightOfText(text: Uint8Array, dialect?: SqlDialect): CommandWeight {
   if (text.length > lightBytesMax) return 'work';
   const sql = fromLatin1(text);
   if (namesTable.test(sql)) return 'work';
-  const tokens = tokensOf(sql);
+  const tokens = tokensOf(sql, dialect);
   const words = (isMark(tokens.at(-1), ';') ? tokens.slice(0, -1) : tokens).map(wordOf);
   const [first = '', second] = words;
   // Without brackets, a table or a second statement, nothing can be read or called.

@@ -1,5 +1,5 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
-import { tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { type SqlDialect, tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { StatementKind } from '../statement-kind.ts';
 
 /** CALL and EXECUTE are among these, because their text does not show what they do. */
@@ -20,11 +20,15 @@ const growing: ReadonlySet<string> = new Set([
  * Whether a command must be refused while the disk is full. `text` is null for a prepared
  * statement. DELETE needs space too: its rows go to the logs, and its table does not shrink.
  */
-export function needsSpace(kind: StatementKind, text: Uint8Array | null): boolean {
+export function needsSpace(
+  kind: StatementKind,
+  text: Uint8Array | null,
+  dialect?: SqlDialect,
+): boolean {
   if (kind === 'none') return false;
   if (kind === 'write') return true;
   if (text === null) return kind === 'other';
-  const words = tokensOf(fromLatin1(text)).map((token) =>
+  const words = tokensOf(fromLatin1(text), dialect).map((token) =>
     token.kind === 'word' || token.kind === 'mark' ? token.text : '?',
   );
   return words.join(' ').split(';').some(grows);

@@ -1,6 +1,6 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
-import { tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { type SqlDialect, tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ProxyClientError } from '../client-error.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { staleMsMax } from './account-settings.ts';
@@ -40,8 +40,8 @@ export class SessionStaleness {
   }
 
   /** Takes the next command. Returns an error for a value that only the server could work out. */
-  read(run: Run, text: Uint8Array | null): ProxyClientError | null {
-    const assigned = run.code === CommandCode.resetConnection ? [null] : assignedBy(text);
+  read(run: Run, text: Uint8Array | null, dialect?: SqlDialect): ProxyClientError | null {
+    const assigned = run.code === CommandCode.resetConnection ? [null] : assignedBy(text, dialect);
     const isPrepared = run.code === CommandCode.stmtPrepare && assigned?.length !== 0;
     this.#assigned = isPrepared ? [] : (assigned ?? []);
     return assigned === null || isPrepared ? unreadable : null;
@@ -64,11 +64,11 @@ export function restoredBound(statements: readonly string[]): Bound {
 }
 
 /** Returns null if one of the values is not a literal in range. */
-function assignedBy(text: Uint8Array | null): readonly Bound[] | null {
+function assignedBy(text: Uint8Array | null, dialect?: SqlDialect): readonly Bound[] | null {
   if (text === null || !text.includes(atSign)) return [];
   const sql = fromLatin1(text);
   if (!namesVariable.test(sql)) return [];
-  const words = tokensOf(sql).map((token) => unquoted(token).toLowerCase());
+  const words = tokensOf(sql, dialect).map((token) => token.text.toLowerCase());
   const bounds: Bound[] = [];
   for (const at of words.keys().filter((index) => isAssignment(words, index))) {
     const valueAt = words.indexOf('=', at) + 1;

@@ -5,7 +5,8 @@ import {
   type SqlToken,
   tokenBytesMax,
 } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
-import { stringEscapes } from '../../../mysql-bridge/formats/sql/string-escapes.ts';
+import { unquoted } from '../../../mysql-bridge/formats/sql/string-escapes.ts';
+import { isOrdinaryVerb, isVerb } from '../../../mysql-bridge/formats/sql/verbs.ts';
 import { assignmentsOf } from '../guard/assignments.ts';
 import { ProgramReader, programBodyOf } from '../guard/program-reader.ts';
 import { characterSetsOf, isClusterWide, readingChanges } from '../guard/setting-rules.ts';
@@ -20,7 +21,7 @@ import {
 } from './read-statement.ts';
 import { ellipsis, RedactedText } from './redacted-text.ts';
 import { type Reading, readingAfterUnanswered, watchedVariables } from './session-reading.ts';
-import { isChange, isOrdinaryVerb, isVerb } from './statement-class.ts';
+import { isChange } from './statement-class.ts';
 
 /** The most that is kept of one command, after its values and comments have been removed. */
 const keptLengthMax = 4 * 1024 * 1024;
@@ -36,6 +37,7 @@ export class CommandReader {
   isCut = false;
   readonly #keepsAll: boolean;
   readonly #lexer = new SqlLexer((token, start, end, written) => {
+    if (this.#lexer.hasLongTag && !this.isCut) this.#cut();
     if (!this.isCut) this.#take(token, start, end, written);
   });
   #keptLength = 0;
@@ -70,6 +72,7 @@ export class CommandReader {
     const isSemicolon = token.kind === 'mark' && token.text === ';';
     if (isSemicolon) this.#endPart();
     if (isSemicolon && (this.#program?.isComplete ?? true)) {
+      this.#lexer.endStatement();
       this.#endStatement();
       return;
     }
@@ -266,10 +269,8 @@ function textsOf(
 /** The exact value of a string; null for any other token, or if its value is in doubt. */
 function literalOf(token: SqlToken | undefined, dialect: SqlDialect): string | null {
   if (token?.kind !== 'text' && token?.kind !== 'either') return null;
-  const { kind, text } = token;
-  const hasSecondBytes = dialect.characterSet !== null && /[\x80-\xff]/.test(text);
-  if (hasSecondBytes || text.length >= tokenBytesMax) return null;
-  // The lexer has already made one quote of each doubled one.
-  if (!dialect.hasEscapes) return kind === 'text' || !dialect.hasAnsiQuotes ? text : null;
-  return text.replaceAll(/\\([\s\S])/g, (_, escaped: string) => stringEscapes[escaped] ?? escaped);
+  const { text } = token;
+  // The server converts the value to the character set of the connection.
+  const hasSecondBytes = dialect.characterSet?.isDoubleByte && /[\x80-\xff]/.test(text);
+  return hasSecondBytes || text.length >= tokenBytesMax ? null : unquoted(token, dialect);
 }

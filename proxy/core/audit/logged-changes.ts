@@ -1,5 +1,6 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
 import type { CommittedStatement } from '../../../mysql-bridge/formats/sql/committed-statement.ts';
+import { sortMark, tieBreaker } from '../../../mysql-bridge/formats/sql/key-change.ts';
 import type { AuditEvent, AuditedEnd } from './audit-event.ts';
 import { readStatements } from './command-reader.ts';
 import { ellipsis } from './redacted-text.ts';
@@ -8,30 +9,37 @@ import { lastNumberOf } from './reported-gtids.ts';
 // Compares the events of a command with the statements that its connection has committed meanwhile.
 // Each of those gives its GTID to an event, replaces one that is in doubt, or becomes a new one.
 
-/**
- * MySQL logs CREATE TABLE … SELECT with a list of columns and without the query. A column that has
- * no alias is named after its expression, values included.
- */
-const createdBySelectEnd = ' START TRANSACTION';
-const upToTableName = /^CREATE TABLE(?: ?(?:`[^`]*`|"[^"]*"|[^ (`"]))*/;
+// A column that has no alias is named after its expression, values included. So a statement whose
+// list of columns no client has written is recorded up to the name of its table.
+
+const name = '(?:(?:`[^`]*`)+|(?:"[^"]*")+|[\\w$\\x80-\\xff]+)';
+/** MySQL prints this, in UTF-8, for CREATE TABLE … SELECT, and for LIKE a temporary table. */
+const printedTable = new RegExp(
+  `^CREATE TABLE (?:IF NOT EXISTS )?${name}(?:\\.${name})?(?= \\(\\n {2}${name} [a-z])`,
+);
+const printedHeadBytes = 2048;
+/** The proxy names all columns of a table when it sorts that table. */
+const sortedTable = new RegExp(`^ALTER TABLE .+?(?= ORDER BY | (?:ADD|DROP) COLUMN ${tieBreaker})`);
 
 /** The event for a statement as the Raft log has it. */
 export function loggedEvent(statement: CommittedStatement): AuditEvent {
   const { collation, dialect, gtid, schema, text } = statement;
+  const event = { kind: 'change', schema, outcome: 'ok', gtid } as const;
+  const [printed] = printedTable.exec(fromLatin1(text.subarray(0, printedHeadBytes))) ?? [];
+  if (printed !== undefined)
+    return { ...event, characterSet: 'utf8mb4', text: `${printed} ${ellipsis}`, isUnread: true };
   const [read] = readStatements(text, { dialect, unknown: [] });
   const whole = read?.texts?.parsed ?? null;
-  const isBySelect = fromLatin1(text.subarray(-createdBySelectEnd.length)) === createdBySelectEnd;
-  const head = isBySelect ? upToTableName.exec(whole ?? '')?.[0] : undefined;
+  const isSort =
+    whole?.includes(tieBreaker) || fromLatin1(text.subarray(-sortMark.length)) === sortMark;
+  const head = isSort ? sortedTable.exec(whole ?? '')?.[0] : undefined;
   const parsed = head ?? whole;
   const isCut = statement.isCut || head !== undefined;
   return {
-    kind: 'change',
-    schema,
+    ...event,
     characterSet: collation,
     text: isCut && parsed !== null ? `${parsed} ${ellipsis}` : parsed,
     isUnread: isCut || read === undefined || read.isPartial,
-    outcome: 'ok',
-    gtid,
   };
 }
 

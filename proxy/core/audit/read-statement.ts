@@ -64,9 +64,7 @@ export function asRead(statement: ReadStatement, reading: Reading): ReadStatemen
   const { dialect, effect, texts } = statement;
   if (texts === null || texts.doubts.length === 0) return statement;
   const variables = doubtfulVariables(reading, dialect);
-  const isDoubtful = ({ variable }: ReadingDoubt): boolean =>
-    variable === null || variables.includes(variable);
-  const doubt = texts.doubts.find(isDoubtful);
+  const doubt = texts.doubts.find(({ variable }) => variables.includes(variable));
   if (doubt === undefined) return { ...statement, texts: { ...texts, doubts: [] } };
   return {
     ...statement,

@@ -4,21 +4,18 @@ import {
   tokenBytesMax,
 } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ReadingVariable } from '../login/session-facts.ts';
-import { type PlacedToken, ValueRules } from './value-rules.ts';
+import { ValueRules } from './value-rules.ts';
 
 /** Stands for text that is left out. It is ASCII, so it is the same in each character set. */
 export const ellipsis = '...';
 
 /** A longer token is not a valid name. */
 const tokenLengthMax = 400;
-/** In some character sets of one byte these are blanks, which the lexer takes for letters. */
-const oddBlank = /(?<![\xc2-\xf4][\x80-\xbf]{0,2})[\xa0\xff]/;
-const oddControl = /^[\x80-\x9f]/;
 
 /** A place from which on the server may have read a statement in another way than the lexer. */
 export interface ReadingDoubt {
-  /** The reading is right if this variable has the value that was assumed. Null: nothing tells. */
-  readonly variable: ReadingVariable | null;
+  /** The reading is right if this variable has the value that was assumed. */
+  readonly variable: ReadingVariable;
   /** What can be recorded otherwise. */
   readonly text: string;
 }
@@ -73,29 +70,24 @@ export class RedactedText {
 
   add({ kind, text }: SqlToken, start: number, end: number, written: string): void {
     const token = { kind, text, written, isJoined: start <= (this.#end ?? start) };
-    const gap = token.isJoined ? '' : ' ';
+    const followsValue = kind === 'word' && token.isJoined && this.#endsWithValue(1);
+    const gap = token.isJoined && !followsValue ? '' : ' ';
     if (kind !== 'mark') this.#findDoubts(token);
-    const valueLength = this.rules.take(token);
-    const rest = written.slice(valueLength, valueLength + tokenLengthMax);
-    if (valueLength > 0) this.#addValue(gap);
-    if (valueLength === 0) this.#push(gap + quoted(token, rest, this.#dialect));
-    else if (rest !== '') this.#push(` ${rest}`);
-    this.mayLackName ||= valueLength > 0 && kind === 'either' && this.#credentialsAt === null;
+    const isValue = this.rules.take(token);
+    if (!isValue) this.#push(gap + quoted(token, written.slice(0, tokenLengthMax), this.#dialect));
+    else if (!followsValue) this.#addValue(gap);
+    this.mayLackName ||= isValue && kind === 'either' && this.#credentialsAt === null;
     this.#mark = kind === 'mark' ? text : '';
     if (this.#mark === '(' || this.#mark === ')') this.#bracket(this.#mark);
     if (this.rules.hasCredentials) this.#credentialsAt ??= this.#parts.length;
     this.#end = end;
   }
 
-  #findDoubts({ isJoined, kind, text }: PlacedToken): void {
+  #findDoubts({ kind, text }: SqlToken): void {
     const isLong = text.length >= tokenBytesMax;
     const mayEscapeQuote = kind === 'text' && (isLong || /\\(?:'|$)/.test(text));
     if (kind === 'either' || mayEscapeQuote) this.#doubt('sql_mode');
-    if (!isLong && !/[\x80-\xff]/.test(text)) return;
-    this.#doubt('character_set_client');
-    if (kind !== 'word' || this.#dialect.characterSet !== null) return;
-    const mayBeComment = isJoined && this.#mark === '-' && oddControl.test(text);
-    if (mayBeComment || oddBlank.test(text)) this.#doubt(null);
+    if (isLong || /[\x80-\xff]/.test(text)) this.#doubt('character_set_client');
   }
 
   #doubt(variable: ReadingDoubt['variable']): void {
@@ -149,6 +141,6 @@ function quoted({ kind }: SqlToken, written: string, dialect: SqlDialect): strin
   if (quote === '') return written;
   const isName = kind === 'name' || (kind === 'either' && dialect.hasAnsiQuotes);
   const hasEscape = !isName && dialect.hasEscapes && written.includes('\\');
-  const isPlain = dialect.characterSet === null && !hasEscape;
+  const isPlain = !dialect.characterSet?.isDoubleByte && !hasEscape;
   return quote + (isPlain ? written.replaceAll(quote, quote + quote) : written) + quote;
 }

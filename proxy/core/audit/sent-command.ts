@@ -34,9 +34,10 @@ export interface CommandStart {
 const semicolon = 0x3b;
 const variableBytesMax = 1024 * 1024;
 /** The bytes at which a variable decides where a string, a name or a comment ends. */
-const shiftingBytes = { sql_mode: /\\['"]/, character_set_client: /[\x81-\xfe][\\`]/ };
-/** In some character sets of one byte, this begins a comment. */
-const oddComment = /--[\x80-\xc1\xf5-\xff]/;
+const shiftingBytes = {
+  sql_mode: /\\['"]/,
+  character_set_client: /[\x81-\xfe][\\`]|--[\x80-\xff]|[\x80-\xff[\\\]^{}~]\$|!\d{6}[\x80-\xff]/,
+};
 /** The commands without SQL that act on the server. */
 const changingCommands: ReadonlySet<number> = new Set([
   CommandCode.refresh,
@@ -174,7 +175,8 @@ export class SentCommand {
     const { run, text } = this.#start;
     if (text === null) return false;
     if (!run.isLast && variables.length > 0) return true;
-    return [oddComment, ...variables.map((name) => shiftingBytes[name])].some((bytes) => {
+    return variables.some((name) => {
+      const bytes = shiftingBytes[name];
       const isFound = this.#shifts.get(bytes) ?? bytes.test(fromLatin1(text));
       this.#shifts.set(bytes, isFound);
       return isFound;

@@ -1,4 +1,5 @@
 import type { SqlDialect, SqlToken } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { NumberContext } from '../../../mysql-bridge/formats/sql/sql-numbers.ts';
 
 /** A token, and where it stands. */
 export interface PlacedToken extends SqlToken {
@@ -8,12 +9,6 @@ export interface PlacedToken extends SqlToken {
   readonly isJoined: boolean;
 }
 
-/** What a word that is joined to the previous token would continue. */
-type Open = 'nothing' | 'word' | 'name' | 'variable' | 'integer' | 'fraction' | 'exponent';
-
-/** MySQL ends a number with a fraction or an exponent also where a letter follows. */
-const number = /^(?:\d+(?:[eE]\d*)?$|0x[\da-fA-F]+$|0b[01]+$|\d+[eE]\d+)/;
-const fraction = /^\d*(?:[eE](?:\d+|$))?/;
 const accountStatement =
   /^(?:(?:create|alter|drop|rename) (?:user|role)|(?:grant|revoke) .*|set (?:default|role)|show (?:grants|create))$/;
 const beforeAccount = /^(?:user|role|exists|to|from|for|on|grant|revoke|except|using|,)$/;
@@ -60,7 +55,7 @@ export class ValueRules {
   #isDefinition = false;
   /** The latest keywords or marks, the latest first. Empty for other tokens. */
   #before: readonly [string, string, string] = ['', '', ''];
-  #open: Open = 'nothing';
+  readonly #numbers = new NumberContext();
   #hasAssignment = false;
   #isInSize = false;
   #hasQuery = false;
@@ -69,17 +64,19 @@ export class ValueRules {
     this.#dialect = dialect;
   }
 
-  /** Returns how many characters at the start of the token are a value: Infinity for all. */
-  take(token: PlacedToken): number {
+  /** Returns whether the token is a value. */
+  take(token: PlacedToken): boolean {
     const word = token.kind === 'word' || token.kind === 'mark' ? token.text : '';
-    if (!token.isJoined) this.#open = 'nothing';
-    const isKeyword = this.#open !== 'name' && this.#open !== 'variable';
+    const numbers = this.#numbers;
+    if (!token.isJoined || word === '') numbers.interrupt();
+    const isKeyword = !numbers.isInName;
     this.#followHead(word);
-    const digits = token.kind === 'word' ? this.#digitsOf(token) : 0;
-    const length = this.#valueLength(token, digits);
+    const digits = token.kind === 'word' ? numbers.digitsOf(token.written) : 0;
+    const isValue = this.#isValue(token, digits > 0);
     this.#follow(isKeyword || token.kind === 'mark' ? word : '');
-    this.#open = openAfter(this.#open, token, digits);
-    return length;
+    if (token.kind === 'word') numbers.takeWord(word, digits);
+    else if (token.kind === 'mark') numbers.takeMark(word);
+    return isValue;
   }
 
   #followHead(word: string): void {
@@ -118,28 +115,13 @@ export class ValueRules {
     return otherStatement.test(head) ? otherCredential : null;
   }
 
-  /** How many characters at the start of a word belong to a number. */
-  #digitsOf({ written }: PlacedToken): number {
-    const open = this.#open;
-    if (open === 'name' || open === 'variable') return 0;
-    const isFraction = open === 'fraction' && /^\d/.test(written);
-    const isLater =
-      isFraction || open === 'exponent' || (open === 'fraction' && this.#followsDigit);
-    return (isLater ? fraction : number).exec(written)?.[0].length ?? 0;
-  }
-
-  get #followsDigit(): boolean {
-    return /^\d+$/.test(this.#before[1]);
-  }
-
-  #valueLength(token: PlacedToken, digits: number): number {
+  #isValue(token: PlacedToken, isNumber: boolean): boolean {
     const { kind, text } = token;
-    const all = Number.POSITIVE_INFINITY;
-    if (kind === 'mark') return text === '?' ? all : 0;
-    if (this.#isCredential()) return kind === 'word' && text === 'random' ? 0 : all;
-    if (this.#isPublic()) return 0;
-    if (kind === 'word') return this.#isInSize && /^\d{1,5}$/.test(text) ? 0 : digits;
-    return this.#isQuotedName(token) ? 0 : all;
+    if (kind === 'mark') return text === '?';
+    if (this.#isCredential()) return kind !== 'word' || text !== 'random';
+    if (this.#isPublic()) return false;
+    if (kind === 'word') return isNumber && !(this.#isInSize && /^\d{1,5}$/.test(text));
+    return !this.#isQuotedName(token);
   }
 
   #isQuotedName({ kind, text }: SqlToken): boolean {
@@ -178,22 +160,6 @@ export class ValueRules {
     const isCharacterSet = /^(?:set|charset|names)$/.test(option);
     return isCharacterSet && characterSet.test(text);
   }
-}
-
-/** After `name.` MySQL reads a name, even of digits. After `@`, dots belong to the name too. */
-function openAfter(open: Open, { kind, text }: SqlToken, digits: number): Open {
-  if (kind !== 'word') return kind === 'mark' ? openAfterMark(open, text) : 'nothing';
-  if (open === 'variable') return open;
-  if (digits < text.length) return 'word';
-  return text.endsWith('e') && !text.startsWith('0x') ? 'exponent' : 'integer';
-}
-
-function openAfterMark(open: Open, mark: string): Open {
-  if (mark === '@') return 'variable';
-  if (mark === '-' || mark === '+') return open === 'exponent' ? open : 'nothing';
-  if (mark !== '.') return 'nothing';
-  if (open === 'variable') return open;
-  return open === 'word' ? 'name' : 'fraction';
 }
 
 function isSizedType(word: string, before: string): boolean {

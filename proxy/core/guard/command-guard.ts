@@ -17,8 +17,9 @@ import { gtidTracking, restoringGtidTracking } from './gtid-tracking.ts';
 import { KeptWarnings } from './kept-warnings.ts';
 import type { Refusal } from './refusal.ts';
 import { ReportedSettings } from './reported-settings.ts';
+import type { SessionReading } from './session-dialect.ts';
 import { dialectOf } from './setting-rules.ts';
-import { type SessionReading, StatementGuard } from './statement-guard.ts';
+import { StatementGuard } from './statement-guard.ts';
 
 /** Up to this many bytes of an SQL command are buffered until the guard has checked them. */
 export const statementHeadBytesMax: number = 16 * 1024;
@@ -139,10 +140,10 @@ export class CommandGuard {
    */
   begin(run: Run, status: { readonly hasEscapes: boolean }): CommandRule | ProxyClientError {
     this.#followFlag(status.hasEscapes);
-    const options = { hasEscapes: this.reading.hasEscapes };
-    const verdict = this.#check(run, options);
+    const dialect = this.reading;
+    const verdict = this.#check(run, dialect);
     if ('code' in verdict) return verdict;
-    return this.#running.begin(run, { text: this.textOf(run), ...options }) ?? verdict;
+    return this.#running.begin(run, { text: this.textOf(run), dialect }) ?? verdict;
   }
 
   /** A procedure that sets the SQL mode leaves the status flag wrong, so a report outweighs it. */

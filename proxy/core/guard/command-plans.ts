@@ -18,10 +18,11 @@ import { routineScript } from './routine-script.ts';
 import { answerOf, withCommand, withWarning } from './script-steps.ts';
 import { type CommandPart, type CommandText, sentKeyChange, sentText } from './sent-statement.ts';
 import { type Plan, seriesPlan, setsUpAccounts } from './series-script.ts';
+import type { SessionReading } from './session-dialect.ts';
 import { ignoredTrustChange } from './setting-rules.ts';
 import { settingScript } from './setting-script.ts';
 import type { Statement } from './statement.ts';
-import type { SessionReading, StatementGuard } from './statement-guard.ts';
+import type { StatementGuard } from './statement-guard.ts';
 import { rewritten, writtenTextOf } from './text-edits.ts';
 import { doubtfulAssignments, unchangedScript } from './unchanged-script.ts';
 

@@ -9,8 +9,8 @@ import {
   type SqlDialect,
   SqlLexer,
   type SqlToken,
-  unquoted,
 } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { unquoted } from '../../../mysql-bridge/formats/sql/string-escapes.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { type GuardContext, Statement } from './statement.ts';
@@ -176,7 +176,8 @@ export class DefinitionCollector {
 
   /** Reads the text of `PREPARE name FROM 'text'`. */
   #readPrepared([text]: readonly SqlToken[]): void {
-    if (text?.kind === 'text' || text?.kind === 'either') this.#read(latin1(unquoted(text)));
+    if (text?.kind === 'text' || text?.kind === 'either')
+      this.#read(latin1(unquoted(text, this.#context().dialect)));
   }
 
   #read(text: Uint8Array): void {

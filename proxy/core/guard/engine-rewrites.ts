@@ -65,7 +65,7 @@ export function preparedEngineRewrites(statement: Statement): readonly Rewrite[]
   const { context, tokens } = statement;
   const isOneString = tokens.length === at + 1 && /^(?:text|either)$/.test(tokens[at]?.kind ?? '');
   // In a double-byte character set, the second byte of a character may look like a backslash.
-  if (!isOneString || context.dialect.characterSet !== null) return [];
+  if (!isOneString || context.dialect.characterSet?.isDoubleByte) return [];
   if (!/table[\s\S]+engine/i.test(statement.name(at))) return [];
   return [{ at, write: (literal) => convertedLiteral(literal, statement), otherwise: null }];
 }

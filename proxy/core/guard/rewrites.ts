@@ -1,5 +1,4 @@
-import { fromLatin1, latin1 } from '../../../base/bytes.ts';
-import { SecondByteMask } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { isPair } from '../../../mysql-bridge/formats/sql/byte-classes.ts';
 import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { engineConversion, preparedEngineRewrites } from './engine-rewrites.ts';
 import { type Refusal, refuse } from './refusal.ts';
@@ -58,7 +57,17 @@ function unescaped(name: string, dialect: SqlDialect): string {
   return [...name].filter((_, at) => !escapes.includes(at)).join('');
 }
 
-function masked(name: string, { characterSet: set }: SqlDialect): string {
-  if (set === null) return name;
-  return fromLatin1(new SecondByteMask().apply(latin1(name), 0, { set, hasEscapes: false }));
+/** Replaces the second bytes of characters, which can look like a backslash. */
+function masked(name: string, { characterSet }: SqlDialect): string {
+  if (characterSet === null) return name;
+  let result = '';
+  for (const character of name) {
+    const isSecond = isPair(
+      characterSet,
+      result.charCodeAt(result.length - 1),
+      character.charCodeAt(0),
+    );
+    result += isSecond ? 'x' : character;
+  }
+  return result;
 }

@@ -1,8 +1,10 @@
+import { collationIds } from '../../../mysql-bridge/formats/charsets/character-table.ts';
 import { clusterSettings } from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
 import { trackedVariables } from '../../../mysql-bridge/formats/protocol/tracked-variables.ts';
-import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { byteClassesOf } from '../../../mysql-bridge/formats/sql/byte-classes.ts';
 import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { type Assignment, assignmentsOf, variableRead } from './assignments.ts';
+import type { DialectDoubts } from './other-readings.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { isHarmless, isSameValue, restrictedSetting } from './session-settings.ts';
 import type { GuardContext, Statement } from './statement.ts';
@@ -110,29 +112,47 @@ export function hintRefusal(hint: string, context: Settings): Refusal | null {
 
 /** Returns how a SET changes the lexing of later statements in the same command. */
 export function readingChanges(statement: Statement): ReadingChange {
-  const names = characterSetsOf(statement).map((name) => dialectOf('character_set_client', name));
-  const assigned = assignmentsOf(statement).map(({ name, value }) =>
-    value === null ? {} : dialectOf(name, value),
-  );
-  return Object.assign({}, ...names, ...assigned);
+  const names = characterSetsOf(statement).map((at) => ({
+    at,
+    change: assignedDialect('character_set_client', statement.name(at).toLowerCase()),
+  }));
+  const assigned = assignmentsOf(statement).map(({ globalScope, name, nameAt, value }) => ({
+    at: nameAt,
+    change: globalScope === '' ? assignedDialect(name, value ?? '?') : {},
+  }));
+  const inOrder = [...names, ...assigned].sort((one, other) => one.at - other.at);
+  return Object.assign({}, ...inOrder.map(({ change }) => change));
 }
 
-/** The character sets that a SET names after NAMES, CHARSET or CHARACTER SET. */
-export function characterSetsOf(statement: Statement): readonly string[] {
+/** The indexes of the character sets that a SET names after NAMES, CHARSET or CHARACTER SET. */
+export function characterSetsOf(statement: Statement): readonly number[] {
   return statement
     .listed({ from: 1, to: statement.tokens.length })
     .filter((at) => /^(?:names|charset|character|char)$/.test(statement.word(at)))
-    .map((at) => statement.name(statement.after(at + 1, 'set')));
+    .map((at) => statement.after(at + 1, 'set'));
 }
 
-type ReadingChange = Partial<SqlDialect & { readonly clientSet: string }>;
+export type ReadingChange = Partial<SqlDialect & { readonly clientSet: string }> & DialectDoubts;
+
+/** Only the server knows what a number, DEFAULT or an expression stands for. */
+function assignedDialect(name: string, value: string): ReadingChange {
+  if (name === 'sql_mode' && value === 'default')
+    return { ...dialectOf(name, ''), isModeUnknown: true };
+  if (name === 'sql_mode' && !/^[a-z_,]*$/.test(value)) return { isModeUnknown: true };
+  if (name === 'character_set_client' && value !== 'utf8' && !Object.hasOwn(collationIds, value))
+    return { isSetUnknown: true };
+  return dialectOf(name, value);
+}
 
 /** Returns how the value of a session variable affects the lexing of SQL. */
 export function dialectOf(name: string, value: string): ReadingChange {
-  if (name === 'character_set_client')
-    return { characterSet: doubleByteSetOf(value.toLowerCase()), clientSet: value.toLowerCase() };
+  if (name === 'character_set_client') {
+    const clientSet = value.toLowerCase();
+    return { characterSet: byteClassesOf(clientSet), clientSet, isSetUnknown: false };
+  }
   if (name !== 'sql_mode') return {};
-  return { hasEscapes: !/no_backslash_escapes/i.test(value), hasAnsiQuotes: /ansi/i.test(value) };
+  const hasEscapes = !/no_backslash_escapes/i.test(value);
+  return { hasEscapes, hasAnsiQuotes: /ansi/i.test(value), isModeUnknown: false };
 }
 
 /** The names of the session's variables that a SET assigns. */

@@ -1,21 +1,19 @@
-import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { byteClassesOf, twinOf } from '../../../mysql-bridge/formats/sql/byte-classes.ts';
+import { readDdlHead } from '../../../mysql-bridge/formats/sql/ddl-head.ts';
 import { createsRoutine } from '../../../mysql-bridge/formats/sql/routine-creator.ts';
-import {
-  type SqlDialect,
-  SqlLexer,
-  type SqlToken,
-  tokensOf,
-  usualDialect,
-} from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { SqlLexer, type SqlToken, tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { isVerb } from '../../../mysql-bridge/formats/sql/verbs.ts';
 import { concernsAlters } from './alter-script.ts';
 import { CommandParts } from './command-parts.ts';
 import { DefinitionCollector } from './definition-collector.ts';
+import { ambiguousRefusal, type OtherReader, OtherReadings } from './other-readings.ts';
 import { ProgramReader, programBodyOf } from './program-reader.ts';
-import type { Refusal } from './refusal.ts';
+import { type Refusal, refuse } from './refusal.ts';
 import { ReplayedSessions } from './replayed-sessions.ts';
 import { rewritesOf } from './rewrites.ts';
 import { streamedRoutineRefusal } from './routine-script.ts';
-import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
+import { SessionDialect, type SessionReading } from './session-dialect.ts';
+import { clusterAssignments, dumpEdge, hintRefusal, type ReadingChange } from './setting-rules.ts';
 import { type GuardContext, Statement, type TrackedVariable } from './statement.ts';
 import { hasRules, statementRefusal } from './statement-rules.ts';
 import {
@@ -32,6 +30,9 @@ const tokensMax = 4096;
 const createTokensMax = 32 * 1024;
 /** The rows of an INSERT begin at these tokens, and are not read. */
 const rowWords: ReadonlySet<string> = new Set(['(', 'values', 'value', 'select', 'set']);
+const loggedVerbs =
+  /^(?:alter|analyze|create|drop|flush|grant|optimize|rename|repair|revoke|truncate)$/;
+const noDoubts: ReadingChange = {};
 const semicolon = 0x3b;
 const plus = 0x2b;
 
@@ -43,12 +44,19 @@ export type GuardOptions = Pick<
   readonly collectsAlters?: boolean;
 };
 
-/** The state of a session that decides how its SQL is read. */
-export interface SessionReading extends SqlDialect {
-  /** The default schema in lower case; empty when there is none. */
-  readonly schema: string;
-  /** The name of `character_set_client`. */
-  readonly clientSet: string;
+const unclosedRefusal = refuse('PROXY_NOT_REPLICATED', {
+  what: 'a semicolon inside a versioned comment',
+  reason: 'MySQL would log this statement with an open comment, which no replica can read',
+  instead: 'close the comment before the semicolon',
+});
+
+/** Where a guard that checks another reading of a command is in that command. */
+interface ForkPlace {
+  readonly others: OtherReadings;
+  /** The offset of the first byte that it reads. */
+  readonly start: number;
+  /** In the session's own reading, no statement begins where the current one does. */
+  isHidden: boolean;
 }
 
 /** The position of a cluster-wide setting's value in its command. */
@@ -97,17 +105,21 @@ export class StatementGuard {
   readonly #sessionVariables = new Map<string, TrackedVariable>();
   /** A stored program sets its variables only when it runs, so it gets a map of its own. */
   #variables = this.#sessionVariables;
-  /** The state that the server has reported, or that follows from commands which succeeded. */
-  #known: SessionReading = { ...usualDialect, schema: '', clientSet: 'utf8mb4' };
-  /** The state that results if the statements read so far in the current command succeed. */
-  #expected: SessionReading = this.#known;
+  readonly #dialect = new SessionDialect();
+  readonly #others: OtherReadings;
+  /** Null for the session's own guard. */
+  readonly #place: ForkPlace | null;
+  /** What the current statement sets to values that only the server knows. */
+  #doubts = noDoubts;
 
-  constructor(options: GuardOptions) {
+  constructor(options: GuardOptions, place: ForkPlace | null = null) {
     this.#options = options;
+    this.#place = place;
+    this.#others = place?.others ?? new OtherReadings();
   }
 
   get reading(): SessionReading {
-    return this.#known;
+    return this.#dialect.known;
   }
 
   /** Null unless the current command is one statement, all of which was read. */
@@ -148,13 +160,12 @@ export class StatementGuard {
 
   /** A login or COM_INIT_DB chooses the schema, if the server agrees. */
   chooseSchema(name: string): void {
-    this.#expect({ schema: name.toLowerCase() });
+    this.#dialect.expect({ schema: name.toLowerCase() });
   }
 
   /** The server has reported a change, which outweighs what the text suggested. */
   learn(change: Partial<SessionReading>): void {
-    this.#known = { ...this.#known, ...change };
-    this.#expect(change);
+    this.#dialect.learn(change);
   }
 
   /** The variables of the session are gone. `collation` names its character set from now on. */
@@ -162,14 +173,14 @@ export class StatementGuard {
     this.#isLoadingDump = false;
     this.#replayed.clear();
     this.#sessionVariables.clear();
-    this.learn({ characterSet: doubleByteSetOf(collation), hasAnsiQuotes: false });
+    this.#dialect.mayBeUntracked = false;
+    const doubts = { isModeUnknown: false, isSetUnknown: false };
+    this.learn({ characterSet: byteClassesOf(collation), hasAnsiQuotes: false, ...doubts });
   }
 
   /** The latest command has been answered. `isWithoutEffect`: it failed, or was only prepared. */
   answered(isWithoutEffect: boolean): void {
-    // If a command has several statements, one may have taken effect before a later one failed.
-    if (isWithoutEffect && this.#statements <= 1) this.#expected = this.#known;
-    this.#known = this.#expected;
+    this.#dialect.answered(isWithoutEffect, { isSeries: this.#statements > 1 });
     this.#statements = 0;
   }
 
@@ -186,6 +197,8 @@ export class StatementGuard {
     this.#reset(options.hasEscapes);
     this.#isWhole = options.isWhole;
     if (options.isWhole && isPlainSelect(text)) return null;
+    this.#others.begin(text, options.isWhole);
+    this.#fork(0, this.reading);
     this.#lexer.push(text);
     // An incomplete statement is checked by its beginning, and its rest passes unchecked.
     if (!options.isWhole && this.#program === null) this.#checkEarly();
@@ -195,6 +208,7 @@ export class StatementGuard {
 
   /** Takes more of the same text. */
   goOn(text: Uint8Array, options: { readonly isLast: boolean }): Refusal | null {
+    this.#others.begin(text, options.isLast);
     this.#lexer.push(text);
     return this.#verdict(options);
   }
@@ -207,16 +221,63 @@ export class StatementGuard {
     }
     this.#refusal ??= this.#definitions.refusal;
     if (this.#statements > 1) this.#refusal ??= this.#unlessAlone;
+    if (this.#lexer.hasLongTag) this.#refusal ??= ambiguousRefusal;
+    this.#refusal ??= this.#others.end();
     // Nothing of a refused command is executed, not even a USE in front.
-    if (this.#refusal !== null) this.#expected = this.#known;
+    if (this.#refusal !== null) this.#dialect.expected = this.reading;
     return this.#refusal;
   }
 
+  /** Has the rest of the command checked in each dialect that these doubts allow. */
+  #fork(start: number, doubts: ReadingChange): void {
+    if (!doubts.isModeUnknown && !doubts.isSetUnknown && !twinOf(doubts.characterSet)) return;
+    const statements = this.#statements;
+    const isHidden = this.#place?.isHidden === true;
+    this.#others.fork(start, this.#dialect.expected, doubts, (reading): OtherReader => {
+      const guard = new StatementGuard(this.#options, { others: this.#others, start, isHidden });
+      guard.learn(reading);
+      guard.#lexer.dialect = reading;
+      guard.#statements = statements;
+      guard.#isWhole = this.#isWhole;
+      for (const [name, value] of this.#sessionVariables) guard.#variables.set(name, value);
+      return { read: (bytes, isLast) => guard.#readFork(bytes, isLast) };
+    });
+  }
+
+  #readFork(bytes: Uint8Array, isLast: boolean): ReturnType<OtherReader['read']> {
+    const lexer = this.#lexer;
+    lexer.push(bytes);
+    if (isLast && !lexer.isStopped && !lexer.isInQuotes) {
+      lexer.end();
+      this.#endStatement();
+    }
+    if (this.#refusal !== null || lexer.hasLongTag) return 'objects';
+    return lexer.isStopped || lexer.hasStrayBackslash ? 'is-over' : 'goes-on';
+  }
+
+  /** A semicolon has ended a statement that is not part of a stored program. */
+  #afterSemicolon(end: number, mayBeLogged: boolean): void {
+    if (this.#lexer.endStatement() && mayBeLogged) this.#refusal ??= unclosedRefusal;
+    const { expected } = this.#dialect;
+    const [place, others, doubts] = [this.#place, this.#others, this.#doubts];
+    const start = (place?.start ?? 0) + end + 1;
+    this.#lexer.dialect = expected;
+    this.#doubts = noDoubts;
+    if (place !== null) {
+      place.isHidden = !others.isOwnStart(start);
+      this.#lexer.isStopped ||= !others.arrive(start, expected);
+    }
+    this.#fork(start, doubts);
+    if (place === null && others.hasAny) others.ownStart(start, expected);
+  }
+
   #reset(hasEscapes: boolean): void {
-    if (this.#known.hasEscapes !== hasEscapes) this.learn({ hasEscapes });
-    this.#known = this.#expected;
+    if (this.reading.hasEscapes !== hasEscapes) this.learn({ hasEscapes });
+    this.#dialect.known = this.#dialect.expected;
     this.#lexer.reset();
-    this.#lexer.dialect = this.#known;
+    this.#lexer.dialect = this.reading;
+    this.#others.clear();
+    this.#doubts = noDoubts;
     this.#definitions.clear();
     this.#isChecked = false;
     this.#tokens = [];
@@ -232,11 +293,6 @@ export class StatementGuard {
     this.#endProgram();
   }
 
-  #expect(change: Partial<SessionReading>): void {
-    this.#expected = { ...this.#expected, ...change };
-    this.#lexer.dialect = this.#expected;
-  }
-
   #take(token: SqlToken, span: TokenSpan): void {
     if (token.kind === 'mark' && token.text === ';') {
       this.#endStatement(span.start);
@@ -245,7 +301,7 @@ export class StatementGuard {
     if (this.#isChecked) return;
     // Only a SELECT can begin with a bracket.
     if (this.#tokens.length === 0 && token.text === '(') return;
-    if (this.#tokens.length === 0 && this.#program === null) this.#statements += 1;
+    if (this.#tokens.length === 0 && this.#program === null) this.#beginStatement(token);
     this.#tokens.push(token);
     this.#spans.push(span);
     if (this.#isFull()) this.#checkEarly();
@@ -254,6 +310,12 @@ export class StatementGuard {
     const isInsert = first.text === 'insert' || first.text === 'replace';
     if (first.kind !== 'word' || !isSeen(first.text)) this.#isChecked = true;
     else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#checkEarly();
+  }
+
+  #beginStatement(first: SqlToken): void {
+    this.#statements += 1;
+    // The server runs nothing after a syntax error, so another reading ends there.
+    if (this.#place !== null && !isVerb(first.text)) this.#lexer.isStopped = true;
   }
 
   #skipIfUnneeded(): void {
@@ -277,12 +339,14 @@ export class StatementGuard {
     // A statement that was checked by its beginning is not checked again.
     if (!this.#isChecked) this.#check();
     const isRead = this.#program === null && this.#latest?.spans === this.#spans;
+    const mayBeLogged = isRead && loggedVerbs.test(this.#tokens[0]?.text ?? '');
     this.#isChecked = false;
     this.#tokens = [];
     this.#spans = [];
     if (this.#refusal === null && this.#program?.isComplete === true) this.#endProgram();
     if (this.#program === null && (isRead || end !== undefined || this.#parts !== null))
       this.#ownParts().endStatement(isRead ? this.#latest : null, end);
+    if (this.#program === null && end !== undefined) this.#afterSemicolon(end, mayBeLogged);
   }
 
   #ownParts(): CommandParts {
@@ -297,7 +361,7 @@ export class StatementGuard {
 
   /** Parses a text in this session's dialect, without checking it. */
   parse(sql: string): Statement {
-    return new Statement(tokensOf(sql, this.#known), this.#context());
+    return new Statement(tokensOf(sql, this.reading), this.#context());
   }
 
   #statement(from = 0): Statement {
@@ -311,9 +375,9 @@ export class StatementGuard {
       ordinaryUser,
       reservedUsers,
       serverSettings,
-      schema: this.#expected.schema,
-      dialect: this.#expected,
-      clientSet: this.#expected.clientSet,
+      schema: this.#dialect.expected.schema,
+      dialect: this.#dialect.expected,
+      clientSet: this.#dialect.expected.clientSet,
       isLoadingDump: this.#isLoadingDump,
       variables: this.#variables,
     };
@@ -321,12 +385,15 @@ export class StatementGuard {
 
   #check(): void {
     if (this.#refusal !== null || this.#tokens.length === 0) return;
-    if (this.#program !== null) {
-      this.#checkProgramPart(this.#program, 0);
-      return;
-    }
-    const statement = this.#statement();
-    if (this.#recordSettings(statement)) return;
+    if (this.#place !== null && this.#lexer.hasStrayBackslash) return;
+    if (this.#program === null) this.#checkStatement(this.#statement());
+    else this.#checkProgramPart(this.#program, 0);
+  }
+
+  #checkStatement(statement: Statement): void {
+    // A definition that only another reading has would get neither its script nor its review.
+    if (this.#place?.isHidden && isDefinition(statement)) this.#refusal = ambiguousRefusal;
+    if (this.#refusal !== null || this.#recordSettings(statement)) return;
     const bodyAt = programBodyOf(statement);
     if (bodyAt !== null) this.#program = new ProgramReader();
     this.#latest = { statement, spans: this.#spans };
@@ -378,13 +445,18 @@ export class StatementGuard {
   /** Remembers what a statement that passes means for the statements after it. */
   #record(statement: Statement): void {
     if (statement.word(0) === 'use') this.chooseSchema(statement.name(1));
-    if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
+    this.#doubts = this.#dialect.take(statement);
     this.hasSetRole ||= statement.word(0) === 'set' && statement.word(1) === 'role';
     const edge = dumpEdge(statement);
     if (edge !== null) this.#isLoadingDump = edge === 'begins';
     if (this.#options.collectsAlters === true && this.#isWhole && concernsAlters(statement))
       this.#alters.push({ statement, spans: this.#spans });
   }
+}
+
+function isDefinition(statement: Statement): boolean {
+  const head = readDdlHead((at) => statement.word(at) || statement.mark(at));
+  return head !== null && /^(?:create|alter)$/.test(statement.word(0));
 }
 
 function isSeen(firstWord: string): boolean {

@@ -1,4 +1,5 @@
-import { type SqlToken, tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { type SqlToken, tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { unquoted } from '../../../mysql-bridge/formats/sql/string-escapes.ts';
 import { objectionToDdl } from '../../../mysql-bridge/formats/sql/unrepeatable-ddl.ts';
 import { accountRefusal, definerRefusal } from './account-rules.ts';
 import { variableRead } from './assignments.ts';
@@ -116,7 +117,9 @@ function possibleTexts(statement: Statement, from: number, to: number): readonly
   }
   const parts = statement.tokens.slice(statement.word(from) === 'concat' ? from + 2 : from, to);
   const [first] = parts;
-  return first !== undefined && isText(first) ? [parts.filter(isText).map(unquoted).join('')] : [];
+  if (first === undefined || !isText(first)) return [];
+  const values = parts.filter(isText).map((part) => unquoted(part, statement.context.dialect));
+  return [values.join('')];
 }
 
 const differs = {
@@ -178,7 +181,7 @@ function callRefusal(statement: Statement): Refusal | null {
 function textRefusal(statement: Statement, at: number): Refusal | null {
   const token = statement.tokens[at];
   if (token === undefined || !isText(token)) return null;
-  return checkText(unquoted(token), statement.context);
+  return checkText(unquoted(token, statement.context.dialect), statement.context);
 }
 
 function isText({ kind }: SqlToken): boolean {

@@ -6,7 +6,8 @@ import { isWatched } from './watched-variables.ts';
 const maySetSavepoint = /savepoint|call\b|execute\b/i;
 /** MySQL allows PREPARE in no function or trigger, and HANDLER in no stored program. */
 const mayNameObject = /prepare|call|execute|handler/i;
-const setsTransaction = /set(?:\s|\/\*[^*]*\*\/)+transaction\b/i;
+/** Any comment may stand between the two words. */
+const setsTransaction = /set\s+transaction\b|set\s*(?:\/\*|\*\/|--|#|[\xa0\xff]).*transaction/is;
 const asksForId = /\bconnection_id`?\s*\(/i;
 const mayStore = /\b(?:insert|update|replace|set|call)\b/i;
 const underscore = 0x5f;

@@ -35,6 +35,16 @@ function complaints(change: Partial<HostFacts>, sizes: Partial<HostNeeds> = {}):
     .map(({ check, verdict, found, advice }) => `${verdict}: ${check}: ${found}: ${advice}`);
 }
 
+test.each([
+  ['8.0.46', [expect.stringMatching(/^warning: MySQL: 8.0.46: MySQL 8.0 has reached its end/)]],
+  ['8.4.2', []],
+  ['9.7.11', []],
+  ['26.7.0', [expect.stringMatching(/^warning: MySQL: 26.7.0: binraft has not been tested/)]],
+  ['26.10.0', [expect.stringMatching(/^warning: MySQL: 26.10.0: binraft has not been tested/)]],
+])('a series that has ended or is untested gets a warning: %s', (version, expected) => {
+  expect(complaints({ mysql: { kind: 'found', version } })).toEqual(expected);
+});
+
 test('a machine that meets all needs passes every check', () => {
   expect(complaints({})).toEqual([]);
   expect(complaints({ mysql: { kind: 'fetchable' }, openFilesMax: 8000 })).toEqual([]);

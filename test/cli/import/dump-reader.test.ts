@@ -90,6 +90,7 @@ test('what is cut into chunks anywhere is read as the whole', async () => {
 
 test.each([
   ['/*!999999\\- enable the sandbox mode */ \nUSE a;', ['USE a']],
+  ['/*!100100 USE b */;\n/*!260700 USE a */;', ['/*!260700 USE a */']],
   ['mysqldump: [Warning] Using a password can be insecure.\nUSE a;', ['USE a']],
   ['mysql: [Warning] Using a password can be insecure.\nUSE a;', ['USE a']],
   ["Enter password: -- it's a dump\nUSE a;\n\uFEFFUSE b;", ['USE a', 'USE b']],

@@ -6,7 +6,19 @@ import {
   isAtLeast,
   parseServerProduct,
   parseVersion,
+  versionNumber,
 } from '../../../mysql-bridge/server/mysql-version.ts';
+
+test('versions that are numbered by year and month follow 9.7, in their order', () => {
+  const versions = ['9.7.4', '26.7.0', '26.10.0', '27.1.0'];
+  expect(versions.map(versionNumber)).toEqual([90_704, 260_700, 261_000, 270_100]);
+  const october = { major: 26, minor: 10, patch: 0 };
+  expect(versions.map((version) => isAtLeast(october, version))).toEqual([true, true, true, false]);
+  expect(parseServerProduct('mysqld  Ver 26.10.0 for Linux')).toEqual({
+    kind: 'mysql',
+    version: october,
+  });
+});
 
 test.each([
   ['/usr/sbin/mysqld  Ver 9.7.4-2 for Linux on x86_64 ((Debian))', '9.7.4'],

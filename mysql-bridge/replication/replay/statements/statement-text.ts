@@ -1,5 +1,5 @@
 import { encodeText } from '../../../formats/charsets/character-sets.ts';
-import { doubleByteSetOf } from '../../../formats/sql/double-byte-sets.ts';
+import { byteClassesOf } from '../../../formats/sql/byte-classes.ts';
 import { type SqlDialect, type SqlToken, usualDialect } from '../../../formats/sql/sql-lexer.ts';
 import { type NestedToken, nestedTokens } from '../../../formats/sql/statement-tokens.ts';
 import { stringEscapes } from '../../../formats/sql/string-escapes.ts';
@@ -32,7 +32,7 @@ export function loggedDialect(
     ...usualDialect,
     hasEscapes: !hasMode(statement, SqlMode.noBackslashEscapes),
     hasAnsiQuotes: hasMode(statement, SqlMode.ansiQuotes),
-    characterSet: doubleByteSetOf(statement.clientCollation),
+    characterSet: byteClassesOf(statement.clientCollation),
   };
 }
 

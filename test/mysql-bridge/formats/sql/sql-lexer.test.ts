@@ -5,12 +5,12 @@ import {
   SqlLexer,
   type SqlToken,
   tokensOf,
-  unquoted,
   usualDialect,
 } from '../../../../mysql-bridge/formats/sql/sql-lexer.ts';
+import { unquoted } from '../../../../mysql-bridge/formats/sql/string-escapes.ts';
 
 function textsOf(sql: string): string {
-  return tokensOf(sql)
+  return tokensOf(sql, { ...usualDialect, serverVersion: 90_704 })
     .map(({ text }) => text)
     .join(' ');
 }
@@ -28,15 +28,36 @@ test.each([
   ['SELECT /*+ SET_VAR(x = 1) */ 2 */ 3 * 4', 'select 2 * / 3 * 4'],
   ['/*!99999 /* */ SELECT */ DROP /*!99999 a/**/ b **/ TABLE', 'drop table'],
   ['a /* /* */ b', 'a b'],
-  ["DO /*!500001+' */ ' */; b", 'do +  */  ; b'],
+  ["DO /*!500001+' */ ' */; b", 'do 1 +  */  ; b'],
   ["a --\x7f'\nb", 'a b'],
   ['x / y', 'x / y'],
   ['a;b', 'a ; b'],
   ["AS $$ // don't; $ $$; b", "as  // don't; $  ; b"],
-  ['AS $js$ $$ $j$js$ b', 'as  $$ $j b'],
+  ['AS $js$ $$ $j$js$ $js$ b', 'as  $$ $j$js$  b'],
+  ["AS $a$ $$a$ ' $a$; XA START 0x79; -- '", "as  $$a$ '  ; xa start 0x79 ;"],
+  ["AS /*!50000$a$'$a$*/; b", "as ' ; b"],
+  ["1--- '\n2; b", '1 - 2 ; b'],
+  ['/*!50000 a /*!99999 b */ c */* d', 'a c * d'],
+  ['1.5THEN 1.THEN 1e1THEN 1e-1THEN .5THEN', '1 . 5 then 1. then 1e1 then 1e - 1 then . 5 then'],
+  ['1x t.5x 1e.5x @1.5x 0x1Fg', '1x t . 5x 1e . 5x @ 1 . 5x 0x1fg'],
+  ['a\0', 'a'],
   ['$a, a$$, t.$a$, @$a$; $', '$a , a$$ , t . $a$ , @ $a$ ; $'],
 ])('%s', (sql, expected) => {
   expect(textsOf(sql)).toBe(expected);
+});
+
+test.each([
+  [80_033, '0 a 0 b'],
+  [90_704, ''],
+  [260_700, 'a'],
+  [261_000, 'a b'],
+])('version %i decides which comments with six digits are code', (serverVersion, expected) => {
+  const tokens = tokensOf('/*!260700 a */ /*!261000 b */', { ...usualDialect, serverVersion });
+  expect(tokens.map(({ text }) => text).join(' ')).toBe(expected);
+});
+
+test('in a logged text, each versioned comment that is left is code', () => {
+  expect(tokensOf('/*!260700 DROP */ /* 270100 x */')).toEqual([{ kind: 'word', text: 'drop' }]);
 });
 
 test('MySQL 8.0 has no dollar quotes', () => {
@@ -54,13 +75,13 @@ test('while tokens are skipped, a semicolon in dollar quotes ends no statement',
 
 test('a quoted token is unescaped to its value', () => {
   const [text] = tokensOf(String.raw`'DROP\nUSER ''a'' \'b\''`);
-  expect(text === undefined ? '' : unquoted(text)).toBe("DROP USER 'a' 'b'");
+  expect(text === undefined ? '' : unquoted(text, usualDialect)).toBe("DROP\nUSER 'a' 'b'");
 });
 
 test('under NO_BACKSLASH_ESCAPES a backslash is an ordinary character', () => {
   const tokens: string[] = [];
   const lexer = new SqlLexer(({ text }) => tokens.push(text));
-  lexer.hasEscapes = false;
+  lexer.dialect = { ...usualDialect, hasEscapes: false };
   lexer.push(utf8(String.raw`'C:\' ; x`));
   lexer.end();
   expect(tokens).toEqual(['C:\\', ';', 'x']);
@@ -82,6 +103,10 @@ test('tokens are the same wherever the bytes are cut', async () => {
     '#',
     ';',
     'a',
+    '1',
+    '.',
+    'e',
+    '-',
     '$',
     '$$',
     '*',
@@ -113,6 +138,6 @@ test('each token is reported with its offsets, wherever the text is cut', () => 
     lexer.push(bytes.subarray(0, cut));
     lexer.push(bytes.subarray(cut));
     lexer.end();
-    expect(written).toEqual(['SET', '`B`', '=', '1', '-', '-', '2', "'it''s'", 'x']);
+    expect(written).toEqual(['SET', '`B`', '=', '5', '1', '-', '-', '2', "'it''s'", 'x']);
   }
 });

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../../base/bytes.ts';
+import { byteClassesOf } from '../../../../mysql-bridge/formats/sql/byte-classes.ts';
 import { usualDialect } from '../../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import { CommandReader, readStatements } from '../../../../proxy/core/audit/command-reader.ts';
 import type { Reading } from '../../../../proxy/core/audit/session-reading.ts';
@@ -83,11 +84,23 @@ test.each<[string, Reading['unknown'], readonly string[]]>([
   ["DO 'a', `b`; DO 2", ['sql_mode', 'character_set_client'], ['DO ?, `b`', 'DO ?']],
   [`PREPARE s FROM 'DO "a"'`, ['sql_mode'], ['PREPARE s FROM ...']],
   ['SET sql_mode = @m; DO "a"', [], ['SET sql_mode = @m', 'DO ...']],
-  ['DO 1 --\xa0 hunter2', [], ['DO ? -- ...']],
+  ['DO 1 --\xa0 hunter2', ['character_set_client'], ['DO ? -- ...']],
 ])('%s is cut where it depends on %j, or on an earlier statement', (sql, unknown, texts) => {
   const statements = read(sql, { dialect: usualDialect, unknown });
   expect(statements.map((one) => one.texts?.parsed)).toEqual(texts);
   expect(statements.map((one) => one.isPartial)).toEqual(texts.map((one) => one.endsWith('...')));
+});
+
+test('in latin1, a no-break space is a blank, and begins a comment after two dashes', () => {
+  const dialect = { ...usualDialect, characterSet: byteClassesOf('latin1') };
+  const statements = read('DO\xa04711 --\xa0 hunter2', { dialect, unknown: [] });
+  expect(statements.map((one) => one.texts?.parsed)).toEqual(['DO ?']);
+});
+
+test('a statement after a dollar quote whose end is hard to find has its text', () => {
+  const sql = "CREATE LIBRARY d.l LANGUAGE JAVASCRIPT AS $a$ $$a$ ' $a$; XA START 0x79; -- '";
+  const texts = read(sql).map((one) => one.texts?.parsed);
+  expect(texts).toEqual(['CREATE LIBRARY d.l LANGUAGE JAVASCRIPT AS ?', 'XA START ?']);
 });
 
 test.each([

@@ -8,6 +8,7 @@ type Access = 'read-write' | 'read-only';
 
 function guardOf(access: Access, schema = 'shop'): StatementGuard {
   const guard = new StatementGuard({ access, reservedUsers: ['binraft', 'binraft-replica'] });
+  guard.learn({ serverVersion: 90_704 });
   guard.chooseSchema(schema);
   guard.answered(false);
   return guard;
