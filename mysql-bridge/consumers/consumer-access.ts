@@ -2,7 +2,6 @@ import type { CertificateNames } from '../../base/certificate-names.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import type { ConsumerGrants } from './grants.ts';
-import type { AccountRights, UserAtHost } from './read-rights.ts';
 import type { WayBack } from './way-back.ts';
 
 // Who a consumer is, and the rules by which it gets in and may stay.
@@ -14,6 +13,36 @@ export interface ConsumerCaller extends InternalAccount {
   readonly origin: { readonly address: string; readonly port: number };
   /** Null without TLS. The certificate is null unless the client has shown a valid one. */
   readonly tls: { readonly certificate: CertificateNames | null } | null;
+}
+
+export interface UserAtHost {
+  readonly user: string;
+  readonly host: string;
+}
+
+/** A fact about an account or a role, its holder. */
+export type ReadRight = readonly [
+  user: string,
+  host: string,
+  kind: ReadRightKind,
+  first: string,
+  second: string,
+];
+
+/**
+ * - `account`: the holder exists.
+ * - `select`: it may read a schema and a table, each of which is empty for all.
+ * - `role`: it has the role with that user and host.
+ * - `restricted`: a partial revoke takes that schema out of its global SELECT.
+ */
+type ReadRightKind = 'account' | 'select' | 'role' | 'restricted';
+
+export interface AccountRights {
+  readonly account: UserAtHost;
+  /** Those of the account, and of all roles that it has directly or through other roles. */
+  readonly rights: readonly ReadRight[];
+  /** The active roles in `mandatory_roles`, and the time since which the primary has that value. */
+  readonly mandatory: { readonly roles: readonly UserAtHost[]; readonly sinceMs: number };
 }
 
 /** The account that MySQL chose at a login, and the roles that it activated. */

@@ -6,9 +6,9 @@ import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
 import { textOf } from '../server/control/server-facts.ts';
 import { MySqlServerError } from '../server/errors.ts';
-import type { ConsumerAccess, ConsumerIdentity } from './consumer-access.ts';
+import type { ConsumerAccess, ConsumerIdentity, UserAtHost } from './consumer-access.ts';
 import { parseGrants } from './grants.ts';
-import { readAccountRights, type UserAtHost } from './read-rights.ts';
+import { readAccountRights } from './read-rights.ts';
 import { parseWayBack, wayBackSql, wayBackUser } from './way-back.ts';
 
 // Asks the node's own server about accounts. These functions reject if it does not answer.

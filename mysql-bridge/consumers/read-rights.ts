@@ -3,39 +3,10 @@ import { z } from 'zod';
 import { ddlTokensOfText } from '../formats/sql/statement-tokens.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
 import { textOf } from '../server/control/server-facts.ts';
+import type { AccountRights, ReadRight, UserAtHost } from './consumer-access.ts';
 
 // The single facts in the grant tables that let an account read. The leader notes in the log which
 // of them a statement has added, and the change stream reads nothing from before that statement.
-
-export interface UserAtHost {
-  readonly user: string;
-  readonly host: string;
-}
-
-/** A fact about an account or a role, its holder. */
-export type ReadRight = readonly [
-  user: string,
-  host: string,
-  kind: ReadRightKind,
-  first: string,
-  second: string,
-];
-
-/**
- * - `account`: the holder exists.
- * - `select`: it may read a schema and a table, each of which is empty for all.
- * - `role`: it has the role with that user and host.
- * - `restricted`: a partial revoke takes that schema out of its global SELECT.
- */
-type ReadRightKind = 'account' | 'select' | 'role' | 'restricted';
-
-export interface AccountRights {
-  readonly account: UserAtHost;
-  /** Those of the account, and of all roles that it has directly or through other roles. */
-  readonly rights: readonly ReadRight[];
-  /** The active roles in `mandatory_roles`, and the time since which the primary has that value. */
-  readonly mandatory: { readonly roles: readonly UserAtHost[]; readonly sinceMs: number };
-}
 
 type AskServer = (sql: string) => Promise<readonly SqlRow[]>;
 

@@ -1,5 +1,5 @@
 import { cutText } from '../../base/cut-text.ts';
-import type { AccountRights } from '../../mysql-bridge/consumers/read-rights.ts';
+import type { AccountRights } from '../../mysql-bridge/consumers/consumer-access.ts';
 import type { ReadScope } from '../../mysql-bridge/consumers/read-scope.ts';
 import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { isConsumerName } from '../../mysql-bridge/replication/source/consumer-position.ts';

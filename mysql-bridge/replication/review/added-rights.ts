@@ -1,5 +1,6 @@
 import { escape as quote } from 'mysql2';
-import { type ReadRight, readRights } from '../../consumers/read-rights.ts';
+import type { ReadRight } from '../../consumers/consumer-access.ts';
+import { readRights } from '../../consumers/read-rights.ts';
 import { isWord } from '../../formats/sql/ddl-objects.ts';
 import { textOf } from '../../server/control/server-facts.ts';
 import { correctAccountStatement } from '../replay/statements/accounts.ts';

@@ -1,10 +1,9 @@
-import {
-  type AccountRights,
-  holderKey,
-  holderOf,
-  type ReadRight,
-  type UserAtHost,
-} from '../../../mysql-bridge/consumers/read-rights.ts';
+import type {
+  AccountRights,
+  ReadRight,
+  UserAtHost,
+} from '../../../mysql-bridge/consumers/consumer-access.ts';
+import { holderKey, holderOf } from '../../../mysql-bridge/consumers/read-rights.ts';
 import { eventHeaderBytes } from '../../../mysql-bridge/formats/binlog/event-header.ts';
 import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
 import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';

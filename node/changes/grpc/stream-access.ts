@@ -2,6 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { after, type Clock } from '../../../base/clock.ts';
 import {
+  type AccountRights,
   type ConsumerIdentity,
   type ConsumerRefusal,
   type OpenAccess,
@@ -9,7 +10,6 @@ import {
   unconfirmedMsMax,
 } from '../../../mysql-bridge/consumers/consumer-access.ts';
 import type { ConsumerLogin } from '../../../mysql-bridge/consumers/consumer-list.ts';
-import type { AccountRights } from '../../../mysql-bridge/consumers/read-rights.ts';
 import type { LimitedReader } from '../change-stream.ts';
 import { ChangesError } from '../errors.ts';
 import { TableChoice } from '../table-choice.ts';
