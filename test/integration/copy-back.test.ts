@@ -246,6 +246,22 @@ test.for([
   ).rejects.toThrow(message);
 });
 
+test('applications wait during the swap, and see no error', async () => {
+  await servers.reset(shop);
+  let [id, isOver] = [1, false];
+  const use = async (): Promise<void> => {
+    while (!isOver) {
+      id += 1;
+      await servers.now(`SELECT price FROM product; UPDATE product SET price = 11;
+        INSERT INTO item VALUES (${id}, 1)`);
+    }
+  };
+
+  await Promise.all([use(), servers.copy(['product']).finally(() => (isOver = true))]);
+
+  expect(await servers.now('SELECT COUNT(*) FROM item')).toEqual([[id]]);
+});
+
 test('two runs at once take turns', async () => {
   await servers.reset(shop);
   await servers.now('UPDATE product SET price = 0; DELETE FROM item');
