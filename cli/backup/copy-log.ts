@@ -427,7 +427,7 @@ export class LogCopy {
     // Requests to an object store cost money, so an idle cluster causes none.
     const isIdle = isFollowed && writer.isSaved && this.#completeUntil !== null && !hasClockMoved;
     if (!(isIdle && isUrl(this.#options.store.location))) await writer.save(atMs);
-    // If a slow save counted from its start, each watermark that it has held up would cause another.
+    // If a slow save counted from its start, each watermark that it held up would cause another.
     this.#savedMs = this.#shell.clock.monotonicMs();
     this.#markOffsetMs = atMs - nowMs;
     this.#completeUntil = new Date(atMs).toISOString();

@@ -10,8 +10,8 @@ import { type ChildKey, keySql, type ShownTrigger, type SwapFacts } from './tabl
 
 // The statements that put copies in the place of tables. Pure. RENAME TABLE alone is not enough:
 // the foreign keys of other tables follow the table that is renamed, and a table with triggers
-// cannot change its schema. The command may die after any statement, and its locks with it. So after
-// each one, a write either meets all triggers and keys, or fails.
+// cannot change its schema. The command may die after any statement, and its locks with it. So
+// after each one, a write either meets all triggers and keys, or fails.
 
 /** Marks the statements of a swap, which do not count as later writes. */
 export const swapComment = '/* binraft copy-back */';
