@@ -16,6 +16,7 @@ const filesForOlderMysql: readonly string[] = [
   'test/integration/replay-keyless.test.ts',
   'test/integration/shutdown-delay.test.ts',
   'test/integration/source-replica.test.ts',
+  'test/integration/sql-lexer.test.ts',
 ];
 
 /** Node's own loader. Through Vite's, every call of an imported function is slower. */
