@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { spaceOf } from '../../base/disk-space.ts';
 import { messageOf } from '../../base/errors.ts';
 import { usableMemoryBytes } from '../../base/memory-limit.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
@@ -38,10 +39,10 @@ export function needsOf(config: NodeConfig, capacity: HostCapacity): HostNeeds {
 
 /** The limits of this host that decide how large a node with this data directory can be. */
 export function readCapacity(dataDirectory: string): HostCapacity {
-  const { blocks, bsize } = statfsSync(nearestExisting(dataDirectory));
+  const { totalBytes } = spaceOf(statfsSync(nearestExisting(dataDirectory)));
   return {
     memoryBytes: usableMemoryBytes(),
-    diskBytes: blocks * bsize,
+    diskBytes: totalBytes,
     openFilesMax: readOpenFilesMax(),
   };
 }
@@ -81,8 +82,13 @@ export function nearestExisting(directory: string): string {
 
 function readDisk(dataDirectory: string, clock: Clock): DiskFact {
   const directory = nearestExisting(dataDirectory);
-  const { bavail, bsize, type } = statfsSync(directory);
-  return { directory, freeBytes: bavail * bsize, type, syncsMs: timeSyncs(directory, clock) };
+  const disk = statfsSync(directory);
+  return {
+    directory,
+    freeBytes: spaceOf(disk).freeBytes,
+    type: disk.type,
+    syncsMs: timeSyncs(directory, clock),
+  };
 }
 
 /** Times synced appends to a growing file, which is how the log writes. */
