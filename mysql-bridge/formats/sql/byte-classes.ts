@@ -1,5 +1,3 @@
-import { collationIds } from '../charsets/character-table.ts';
-
 // What each byte means to MySQL's lexer, which depends on the character set of the client. A byte
 // that is a syntax error outside of quotes may have any class, because nothing runs after it.
 
@@ -49,6 +47,32 @@ const peculiarities: Readonly<Record<string, Peculiarities>> = {
   gb18030: { ...gbk, unpaired: gbk.first },
 };
 
+/** The ids by which a login and the binlog name those sets. */
+const collations: Readonly<Record<string, readonly number[]>> = {
+  armscii8: [32, 64],
+  big5: [1, 84],
+  cp1250: [26, 34, 44, 66, 99],
+  cp850: [4, 80],
+  cp852: [40, 81],
+  cp866: [36, 68],
+  cp932: [95, 96],
+  dec8: [3, 69],
+  gb18030: [248, 249, 250],
+  gbk: [28, 87],
+  geostd8: [92, 93],
+  greek: [25, 70],
+  hebrew: [16, 71],
+  hp8: [6, 72],
+  keybcs2: [37, 73],
+  latin1: [5, 8, 15, 31, 47, 48, 49, 94],
+  latin2: [2, 9, 21, 27, 77],
+  latin5: [30, 78],
+  latin7: [20, 41, 42, 79],
+  macroman: [39, 53],
+  sjis: [13, 88],
+  swe7: [10, 82],
+};
+
 function classesWith(own: Peculiarities): ByteClasses {
   const isDoubleByte = own.first !== undefined;
   const flags = Uint8Array.from({ length: 256 }, (_, code) => {
@@ -81,7 +105,7 @@ const czechCollation = 2;
 const known: ReadonlyMap<string | number, ByteClasses> = new Map([
   ...Object.entries(peculiarities).flatMap(([names, own]) => {
     const classes = classesWith(own);
-    const keys = names.split(' ').flatMap((name) => [name, ...collationsOf(name)]);
+    const keys = names.split(' ').flatMap((name) => [name, ...(collations[name] ?? [])]);
     return keys.map((key) => [key, classes] as const);
   }),
   [czechCollation, czechClasses],
@@ -99,13 +123,6 @@ export function byteClassesOf(nameOrCollation: string | number): ByteClasses | n
 /** The other classes that a session may have, if only the name of its character set is known. */
 export function twinOf(classes: ByteClasses | null | undefined): ByteClasses | null {
   return classes === latin2Classes ? czechClasses : null;
-}
-
-function collationsOf(name: string): readonly number[] {
-  return (collationIds[name] ?? '').split(' ').flatMap((range) => {
-    const [first = 0, last = first] = range.split('-').map(Number);
-    return Array.from({ length: last - first + 1 }, (_, step) => first + step);
-  });
 }
 
 /** Whether these two bytes are one character. */

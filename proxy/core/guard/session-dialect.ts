@@ -14,7 +14,7 @@ export interface SessionReading extends SqlDialect, DialectDoubts {
 const trackingVariables = /^session_track_(?:system_variables|schema)$/;
 const noDoubts = { isModeUnknown: false, isSetUnknown: false } as const;
 
-/** Follows how a session's SQL is read: by the server's reports, and within a command by its text. */
+/** Follows how a session's SQL is read: by the server's reports, and in a command by its text. */
 export class SessionDialect {
   /** The state that the server has reported, or that follows from commands which succeeded. */
   known: SessionReading = { ...usualDialect, ...noDoubts, schema: '', clientSet: 'utf8mb4' };

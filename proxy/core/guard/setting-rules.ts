@@ -1,4 +1,3 @@
-import { collationIds } from '../../../mysql-bridge/formats/charsets/character-table.ts';
 import { clusterSettings } from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
 import { trackedVariables } from '../../../mysql-bridge/formats/protocol/tracked-variables.ts';
 import { byteClassesOf } from '../../../mysql-bridge/formats/sql/byte-classes.ts';
@@ -139,7 +138,7 @@ function assignedDialect(name: string, value: string): ReadingChange {
   if (name === 'sql_mode' && value === 'default')
     return { ...dialectOf(name, ''), isModeUnknown: true };
   if (name === 'sql_mode' && !/^[a-z_,]*$/.test(value)) return { isModeUnknown: true };
-  if (name === 'character_set_client' && value !== 'utf8' && !Object.hasOwn(collationIds, value))
+  if (name === 'character_set_client' && !/^(?!default$|true$)[a-z][a-z\d]*$/.test(value))
     return { isSetUnknown: true };
   return dialectOf(name, value);
 }
