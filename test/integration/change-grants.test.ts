@@ -6,7 +6,7 @@ import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import type { ConsumerRequest } from '../../node/changes/change-stream.ts';
 import { parseEvent } from '../node/changes/change-event.ts';
-import { plainStream, portsOf } from '../node/changes/plain-stream.ts';
+import { plainStream } from '../node/changes/plain-stream.ts';
 import { startReviewedPair } from './reviewed-pair.ts';
 import { clock, replicationAccount, scalar } from './source-support.ts';
 
@@ -169,8 +169,9 @@ async function read(request: Partial<ConsumerRequest>): Promise<unknown> {
   const verdict = await logins.check(caller, 'grpc');
   if (verdict.kind !== 'admitted') expect.unreachable(verdict.reason);
   const { scope, rights = expect.unreachable() } = verdict.access;
+  const port = { kind: 'tcp', host: '127.0.0.1', port: pair.source.port } as const;
   const stream = plainStream(pair.primary, request, {
-    binlog: { ...portsOf(pair.primary, pair.source.port), account: replicationAccount },
+    binlog: { account: replicationAccount, endpoints: () => Promise.resolve([port]) },
     scope,
     reader: { rights, confirm: () => expect.unreachable() },
   });
