@@ -148,11 +148,11 @@ export class GrpcService {
     { login, client, end }: OpenStream,
     activity: string,
     tables: readonly string[] | null,
-  ): Disposable {
+  ): Disposable & { readonly access: StreamAccess } {
     const stack = new DisposableStack();
     const access = stack.use(new StreamAccess({ login, tables, end, clock: this.#clock }));
     stack.use(this.#node.register({ login, client, activity }, access));
-    return stack;
+    return Object.assign(stack, { access });
   }
 
   async #follow(
@@ -163,8 +163,9 @@ export class GrpcService {
     const { login, signal } = stream;
     const { name, tables } = call.request;
     using _place = this.#takeSlot(name, login);
-    using _listed = this.#register(stream, `consumer ${cutText(name, 64)}`.trim(), tables);
-    const batches = streamChanges(requestOf(call.request), this.#accessFor(login, signal));
+    using listed = this.#register(stream, `consumer ${cutText(name, 64)}`.trim(), tables);
+    const cluster = { ...this.#accessFor(login, signal), reader: listed.access.reader(signal) };
+    const batches = streamChanges(requestOf(call.request), cluster);
     const send = senderOf(call, signal);
     for await (const batch of batches) await send(batch);
   }
