@@ -324,8 +324,10 @@ export class LogCopy {
 
   /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
   #recordFailures(failures: readonly unknown[], waitMsMin = stallTimeoutMs): undefined {
-    const isUnauthorized = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
-    const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
+    const isRefusal = (each: unknown): boolean =>
+      ['ADMIN_UNAUTHORIZED', 'NODE_UNVERIFIED'].includes(codeOf(each) ?? '');
+    const isUnauthorized = failures.every(isRefusal);
+    const failure = failures.find((each) => !isRefusal(each)) ?? failures[0];
     if (!this.#wasAuthorized && failures.length > 0 && isUnauthorized) throw failure;
     this.#failure = messageOf(failure ?? 'no node sends its log');
     this.#print(`waiting: ${this.#failure}`);
