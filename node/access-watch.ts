@@ -81,7 +81,7 @@ export class AccessWatch implements ReplicatedAdministrator {
     return this.known.isAdministratorsPassword(password);
   }
 
-  /** Does not wait for a primary that has failed to answer, so the port stays quick in an outage. */
+  /** Does not wait for a primary that has failed to answer, so an outage slows no login. */
   async refresh(): Promise<void> {
     if (this.#access === null || (this.known.isConfirmed && !this.isAnswered)) return;
     await withinDeadline(this.#askSoon(), loginWaitMs, this.#options.clock);

@@ -221,7 +221,7 @@ function startAfter(oldIndex: number): EntryId {
 
 /**
  * A primary applies no file that is older than the account's password, and the hosts may have been
- * prepared long ago. A file that is not this user's, such as a Secret of Kubernetes, stays as it is.
+ * prepared long ago. A file that cannot be changed, such as a Kubernetes Secret, stays as it is.
  */
 async function renewPasswordFiles({ accounts }: NodeConfig, clock: Clock): Promise<void> {
   const now = new Date(clock.wallMs());

@@ -36,8 +36,8 @@ export interface AdminAccess
 
 /**
  * Who may use a route. `public`: anyone, such as load balancers and Prometheus. `read`: as
- * `openReads` says. `transfer`: as `areTransfersGuarded` says. `data`: an administrator who may read
- * the log. `node`: only nodes of this cluster.
+ * `openReads` says. `transfer`: as `areTransfersGuarded` says. `data`: an administrator who may
+ * read the log. `node`: only nodes of this cluster.
  */
 export type RouteAccess = 'public' | 'read' | 'administrator' | 'data' | 'transfer' | 'node';
 
