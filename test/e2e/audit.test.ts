@@ -132,8 +132,7 @@ test('a new password in the file of an account is recorded once, by the primary'
   const isChange = ({ statement = '' }: AuditLine) => statement.startsWith("ALTER USER 'app'");
   const before = (await recordsWith('"port":null')).filter(isChange).length;
   const file = join(cluster.directory, 'app.password');
-  const former = readFileSync(file, 'utf8');
-  for (const [count, password] of ['New-password-2027', former].entries()) {
+  for (const [count, password] of ['New-password-2027', 'New-password-2028'].entries()) {
     writeFileSync(file, password);
     const hasRecord = () => readAuditLog(leader.directory).filter(isChange).length > before + count;
     await until(hasRecord, 'the node has changed the account');

@@ -41,7 +41,7 @@ export class SessionDialect {
     // A prepared statement can be any SET. A procedure restores both settings when it ends.
     const change =
       verb === 'set' ? readingChanges(statement) : { isModeUnknown: true, isSetUnknown: true };
-    this.expect(change);
+    if (Object.keys(change).length > 0) this.expect(change);
     return change;
   }
 
