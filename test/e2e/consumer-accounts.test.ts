@@ -271,7 +271,9 @@ test('a new password for binlog ends its streams', async () => {
   for (const { ended } of streams) expect(await ended).toContain('has a new password');
   await expect(startDump(binlog, login)).rejects.toThrow('Access denied');
   expect(await grpcAnswerAt(grpc, login)).toContain('is wrong');
-  expect(await grpcAnswerAt(grpc, { ...login, password: 'rotated' })).toBe('OK');
+  // The node first makes sure that this is no former password.
+  const rotated = { ...login, password: 'rotated', from: '127.0.2.1' };
+  await waitFor(async () => expect(await grpcAnswerAt(grpc, rotated)).toBe('OK'));
 });
 
 test('every port limits connections that do not log in, serves others meanwhile, and closes them in time', async () => {

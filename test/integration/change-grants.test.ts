@@ -99,9 +99,9 @@ test.each([
 });
 
 test('a mandatory role counts from when the server has that option', async () => {
-  // The replica lacks the option, and would refuse the default role.
+  // The replica would refuse the default role. Commit times are in whole milliseconds.
   const option = `SET GLOBAL mandatory_roles = '\`inner_role\`@\`%\`';
-    SET sql_log_bin = 0; SET DEFAULT ROLE inner_role TO reader; SET sql_log_bin = 1`;
+    SET sql_log_bin = 0; SET DEFAULT ROLE inner_role TO reader; SET sql_log_bin = 1; DO SLEEP(0.002)`;
   const cursor = await changesAround(toRole, option);
   expect(await read({ cursor, tables: ['shop'] })).toBe(denied);
   expect(await read({ cursor, keepsGoing: true })).toEqual([2]);
