@@ -271,7 +271,7 @@ test('a new password for binlog ends its streams', async () => {
   for (const { ended } of streams) expect(await ended).toContain('has a new password');
   await expect(startDump(binlog, login)).rejects.toThrow('Access denied');
   expect(await grpcAnswerAt(grpc, login)).toContain('is wrong');
-  // The node first makes sure that this is no former password.
+  // The old password can end a moment before the new one counts at this node.
   const rotated = { ...login, password: 'rotated', from: '127.0.2.1' };
   await waitFor(async () => expect(await grpcAnswerAt(grpc, rotated)).toBe('OK'));
 });
