@@ -348,7 +348,7 @@ test.each([
   ['inserted', "INSERT INTO a VALUES (3, 'mine')", "SELECT 1 FROM a WHERE note = 'mine'"],
   ['updated', "UPDATE a SET note = 'mine' WHERE n = 2", "SELECT 1 FROM a WHERE note = 'mine'"],
   ['created', 'CREATE TABLE mine SELECT 1', 'TABLE mine'],
-  ['stored', 'CREATE FUNCTION mine() RETURNS INT NO SQL RETURN 1', 'SELECT mine()'],
+  ['programmed', 'CREATE FUNCTION mine() RETURNS INT NO SQL RETURN 1', 'SELECT mine()'],
 ])(
   'a killed copy is not repeated over what was %s since, also after a change of leader',
   async (name, write, read) => {
