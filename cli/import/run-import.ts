@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { counted } from '../../base/counted.ts';
+import { versionNumber } from '../../mysql-bridge/server/mysql-version.ts';
 import type { FoundPorts } from '../changes/find-ports.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { ImportTarget } from './cluster-connection.ts';
@@ -22,7 +23,7 @@ import { printOutlook, readOutlook } from './move/cutover-outlook.ts';
 import { withUnlockedAccounts } from './move/move-accounts.ts';
 import { forgetMove, type MoveRecord } from './move/move-record.ts';
 import { isBeforeCutover, runMove, settleEarlierMove } from './move/run-move.ts';
-import type { RunSql } from './move/sql.ts';
+import { type RunSql, readValue } from './move/sql.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { ImportReport } from './report.ts';
 import { fileSource, type ImportSource, serverSource } from './source.ts';
@@ -53,8 +54,8 @@ interface ImportResult {
 export async function runImport(options: ImportOptions, shell: ImportShell): Promise<void> {
   const { terminal, clock, target } = shell;
   await using resources = new AsyncDisposableStack();
-  const source = await openSource(options, resources);
   const session = resources.use(new ClusterSession(target, clock));
+  const source = await openSource(options, resources, session);
   await session.open();
   const record = new ImportRecord(session);
   const report = new ImportReport(terminal);
@@ -115,13 +116,17 @@ async function importOnce(
 async function openSource(
   { from, schemas, isFollowing, characterSet }: ImportOptions,
   resources: AsyncDisposableStack,
+  session: ClusterSession,
 ): Promise<ImportSource> {
   if (!('paths' in from)) {
     const server = resources.use(await OldServer.open(from));
     if (isFollowing) await checkFollowable(server);
     return await serverSource(server, schemas);
   }
-  if (!isFollowing) return fileSource(await openInputs(from.paths, resources), characterSet);
+  const readVersion = async (): Promise<number> =>
+    versionNumber((await readValue((sql) => session.run(sql), 'SELECT VERSION()')) ?? '');
+  if (!isFollowing)
+    return fileSource(await openInputs(from.paths, resources), characterSet, readVersion);
   const message = 'a dump cannot be followed: name its server as USER@HOST:PORT, or omit --follow';
   throw new ImportError('IMPORT_SOURCE_FAILED', message);
 }

@@ -154,10 +154,7 @@ describe.each([
       'server objects': 2,
       'not imported': before + 2,
     });
-    expect(follower.findings.all.map(({ what }) => what)).toEqual([
-      `table ${database}.void`,
-      'accounts',
-    ]);
+    expect(follower.findings.all.map(({ what }) => what)).toEqual([`table ${database}.void`]);
   });
 
   test('scheduled events do not run in the cluster', async () => {
