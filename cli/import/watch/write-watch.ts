@@ -175,7 +175,8 @@ export class WriteWatch implements Disposable {
       },
     };
     await readWrites(reading, access).catch(async (thrown: unknown) => {
-      if (!codeOf(thrown)?.startsWith('CHANGES_CURSOR_')) throw thrown;
+      const code = codeOf(thrown);
+      if (code !== 'CHANGES_CURSOR_EXPIRED' && code !== 'CHANGES_CURSOR_UNKNOWN') throw thrown;
       const isOld = !this.#opened.isSubsetOf(this.#seen);
       const next = isOld ? this.#opened.clone() : await committedNow(access);
       for (const { name, since } of this.#foreign.schemas)
