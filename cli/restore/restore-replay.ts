@@ -60,7 +60,7 @@ function doubtOf({ table, cause }: RowGuess): RestoreDoubt {
   const text =
     cause === 'index'
       ? `${shown} has a functional index that depends on the time zone, and the log lacks the zone of some rows. Unless your sessions use only the default zone, create that index again afterwards.`
-      : `for some rows of ${shown}, no session settings give the generated values that the log has.`;
+      : `some rows of ${shown} depend on session settings that the log does not show, and that could not be inferred.`;
   return { kind: 'guessed-rows', text, table };
 }
 

@@ -196,3 +196,13 @@ test('a proof compares several log indexes on one server, and finds a difference
   await expect(proof).rejects.toThrow(`log index ${last}, the content of d.t differs`);
   expect(terminal.line.mock.calls.join().match(/starting MySQL/g)).toHaveLength(1);
 });
+
+test('generated values whose time zone can be inferred are no doubt', async () => {
+  await using log = await logOf(`CREATE DATABASE d; USE d; CREATE TABLE first (id INT PRIMARY KEY);
+    CREATE TABLE visit (id INT PRIMARY KEY, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED, INDEX (day));
+    SET time_zone = '+09:00'; BEGIN; INSERT INTO first VALUES (1);
+    INSERT INTO visit (id, at) VALUES (1, '2027-01-31 03:00'), (2, NULL); COMMIT;
+    UPDATE visit SET at = '2027-02-01 01:00'; DELETE FROM visit WHERE id = 1`);
+
+  await expect(restoreInto('inferred', log, {})).resolves.toBeUndefined();
+});

@@ -197,7 +197,7 @@ export class FedTransaction {
     await this.#sendAll(this.#rewriter.rewrite(read));
     const isMisfit = unverified.length > 0 && answer?.hasMisfit;
     const cause = isCareful || isMisfit ? 'trouble' : 'inference';
-    const isUnproven = isMisfit === true;
+    const isUnproven = unverified.length > 0;
     await this.#compare(head, { cause, isUnproven, conditions: guessed.conditions });
   }
 
@@ -271,10 +271,11 @@ export class FedTransaction {
     const { computed } = head.table;
     const usesZone = computed !== null && (computed.usesZone || computed.hiddenIndexes.length > 0);
     const mayCollide = head.table.risksCollisions && head.type === EventType.updateRows;
+    const isUnproven = this.#form.isUnread || (usesZone && loggedZoneOf(this.#status) === null);
     if (this.#form.isUnread || this.#form.careful !== null)
-      await this.#compare(head, { cause: 'trouble', conditions: null });
+      await this.#compare(head, { cause: 'trouble', isUnproven, conditions: null });
     else if (mayCollide || (usesZone && !this.#areSettingsLogged))
-      await this.#compare(head, { cause: 'inference', conditions: null });
+      await this.#compare(head, { cause: 'inference', isUnproven, conditions: null });
     return computed && (await this.#likelySettings());
   }
 
