@@ -78,12 +78,11 @@ export async function* streamChanges(
   const missing = new MissingChanges(keepsGoing);
   const format =
     debezium === undefined ? defaultFormat(isGrouped) : new DebeziumFormat(debezium, missing);
-  const hasCursor = request.cursor !== '';
   // An initial copy refuses a table that does not exist.
-  let areNamesChecked = request.wantsCopy && !hasCursor;
+  let areNamesChecked = request.wantsCopy && request.cursor === '';
   const wanted = { tables, eventBytesMax, format };
   for await (const batch of copyAndFollow(request, { ...wanted, missing }, cluster)) {
-    if (!areNamesChecked) await checkNames(tables, { ...cluster, hasCursor, missing });
+    if (!areNamesChecked) await checkNames(tables, { ...cluster, missing });
     areNamesChecked = true;
     yield { ...batch, warnings: missing.takeWarnings() };
   }

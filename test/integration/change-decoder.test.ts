@@ -254,7 +254,7 @@ test.each(['utf8mb4', 'latin1'])('a consumer can run the DDL of its table (%s)',
   for (const ddl of statements) await run(ddl);
 });
 
-test('a name that stands for no table is refused unless it may be in the log, and a silent primary stops no stream', async () => {
+test('a missing table gives a warning, a name that can have no changes is refused, and a silent primary stops no stream', async () => {
   await run('CREATE TABLE named (a INT); CREATE VIEW viewed AS SELECT 1');
   const cursor = await now();
   const warningsOf = async (
@@ -266,9 +266,8 @@ test('a name that stands for no table is refused unless it may be in the log, an
   };
   expect(await warningsOf({ tables: ['shop', 'shop.named', '`shop`.`named`'] })).toBe('');
   const absent = { tables: ['shop.named', "it's"] };
-  await expect(warningsOf(absent)).rejects.toMatchObject({ code: 'CHANGES_BAD_REQUEST' });
-  for (const accepted of [{ cursor }, { keepsGoing: true }])
-    expect(await warningsOf({ ...absent, ...accepted })).toBe(
+  for (const start of [{}, { cursor }])
+    expect(await warningsOf({ ...absent, ...start })).toBe(
       "there is no table or schema it's at present",
     );
   const mistakes = { 'shop.Named': 'case', 'shop.viewed': 'A view', 'shop.n*': 'Wildcards' };

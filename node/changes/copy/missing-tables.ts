@@ -60,17 +60,16 @@ export async function missingNames(
     .map((name) => ({ name, mistake: mistakeOf(plainName(name)) }));
 }
 
-/** With a cursor, a table that does not exist may have changes in the log. Throws as `report`. */
+/** A table that does not exist may be in the log, or be created later. Throws as `report`. */
 export async function checkNames(
   choice: TableChoice,
   stream: {
-    readonly hasCursor: boolean;
     readonly missing: MissingChanges;
     readonly primary: NodePorts | null;
     readonly clock: Clock;
   },
 ): Promise<void> {
-  const { hasCursor, missing, primary, clock } = stream;
+  const { missing, primary, clock } = stream;
   if (choice.names.length === 0) return;
   const absent = primary === null ? null : await askPrimary(choice, primary, clock);
   if (absent?.length === 0) return;
@@ -81,7 +80,7 @@ export async function checkNames(
   if (absent === null) {
     const reason = 'because that needs the primary and the account administrator';
     missing.warn(`the spelling of ${list} was not checked, ${reason}`);
-  } else if (hasCursor && mistakes.size === 0) missing.warn(problem);
+  } else if (mistakes.size === 0) missing.warn(problem);
   else {
     const advice = 'Name a table that exists, or its schema';
     missing.report({ code: 'CHANGES_BAD_REQUEST', problem, advice });
