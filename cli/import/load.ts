@@ -19,7 +19,7 @@ import { ScriptRun } from './script-run.ts';
 import { dumpSnapshot } from './snapshot/dump-snapshot.ts';
 import { openPlainSnapshot, openSourceSnapshot } from './snapshot/open-snapshot.ts';
 import { compareWithDump, compareWithServer } from './verify.ts';
-import { checkLeftovers } from './watch/leftovers.ts';
+import { checkLeftAccounts, checkLeftovers } from './watch/leftovers.ts';
 
 // The second pass over the source, which writes to the cluster.
 
@@ -121,17 +121,16 @@ async function startOver(
  * An account that is kept would keep a password and privileges that the source has changed since.
  * One that a server no longer has is dropped too, unless it may be of another unfinished import.
  */
-async function dropEarlierAccounts(
-  plan: ImportPlan,
-  { record, session, source }: ImportContext,
-): Promise<void> {
+async function dropEarlierAccounts(plan: ImportPlan, context: ImportContext): Promise<void> {
+  const { record, session, source } = context;
   const isOnlyImport = record.schemas.every(
     ({ name, fingerprint }) =>
       fingerprint === null || plan.schemas.some((one) => one.name === name),
   );
   const dropsAll = isOnlyImport && source.accounts.length > 0;
-  for (const name of record.accounts.filter((one) => dropsAll || plan.accounts.includes(one)))
-    await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
+  const accounts = record.accounts.filter((one) => dropsAll || plan.accounts.includes(one));
+  await checkLeftAccounts(accounts, context);
+  for (const name of accounts) await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
 }
 
 async function createAssumedSchemas(plan: ImportPlan, session: ClusterSession): Promise<void> {

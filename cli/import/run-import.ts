@@ -6,6 +6,7 @@ import type { Terminal } from '../text/terminal.ts';
 import type { ImportTarget } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';
+import { userOf } from './core/accounts.ts';
 import type { FindingList } from './core/findings.ts';
 import { ImportError } from './errors.ts';
 import { checkFollowable } from './follow/check-source.ts';
@@ -60,7 +61,8 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
   const record = new ImportRecord(session);
   const report = new ImportReport(terminal);
   const run: RunSql = (sql) => session.run(sql);
-  const watch = resources.use(await WriteWatch.open(shell, run));
+  const hasUser = (user: string): boolean => record.accounts.some((one) => userOf(one) === user);
+  const watch = resources.use(await WriteWatch.open({ ...shell, hasUser }, run));
   const context = {
     choices: options,
     source,

@@ -413,6 +413,30 @@ test('neither an input nor a repeated import removes a program that somebody els
   expect((await rowsOf('CALL programs.p()'))[0]).toEqual([{ n: 2 }]);
 });
 
+test.each([
+  ['rotated', "ALTER USER rotated IDENTIFIED BY 'new'"],
+  ['revoked', '/* ticket 7 */ REVOKE INSERT ON revoked.* FROM revoked'],
+  ['granted', 'GRANT DELETE ON granted.* TO granted'],
+])('a repeated import does not undo that an account was %s since', async (name, change) => {
+  const script = (last: number): string =>
+    `CREATE USER ${name} IDENTIFIED BY 'old'; GRANT INSERT ON ${name}.* TO ${name};
+     CREATE TABLE t (a INT PRIMARY KEY); INSERT INTO t VALUES (1), (${last});`;
+  const account = (): Promise<unknown> =>
+    Array.fromAsync([`SHOW CREATE USER ${name}`, `SHOW GRANTS FOR ${name}`], (sql) => rowsOf(sql));
+  expect(await importText(name, script(1))).toContain('error 1062');
+  await administrator.query(change);
+  const changed = await account();
+
+  const refusal = await importText(name, script(2));
+
+  expect(await account()).toEqual(changed);
+  const [, drop = ''] = /IMPORT_TARGET_TAKEN.*run (DROP USER \S+)/.exec(refusal) ?? [];
+  expect(drop, refusal).not.toBe('');
+  await administrator.query(drop);
+  expect(await importText(name, script(1))).toContain('error 1062');
+  expect(await importText(name, script(2))).toContain('All is there');
+});
+
 test('a grant on a schema whose underscore is escaped works', async () => {
   const script = `CREATE TABLE t (a INT); CREATE USER xdev IDENTIFIED BY 'secret';
     GRANT SELECT ON \`x\\_dev\`.* TO xdev; FLUSH PRIVILEGES;`;

@@ -232,6 +232,11 @@ function withHost(name: string): string {
   return name.endsWith('@') ? `${name}%` : name;
 }
 
+/** For an account in the form `user@host`. */
+export function userOf(name: string): string {
+  return name.slice(0, name.lastIndexOf('@'));
+}
+
 export function quotedAccount(name: string): string {
   const at = name.lastIndexOf('@');
   const parts = [name.slice(0, at), name.slice(at + 1) || '%'];

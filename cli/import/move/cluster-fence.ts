@@ -1,6 +1,6 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isMoved, type MovedSchemas } from '../../../mysql-bridge/consumers/way-back.ts';
-import { quotedAccount } from '../core/accounts.ts';
+import { quotedAccount, userOf } from '../core/accounts.ts';
 import { listSessions } from '../process-list.ts';
 import { listEvents, setEvents } from './events.ts';
 import { forClusterOnly, type RunSql } from './sql.ts';
@@ -84,7 +84,7 @@ export async function listSchemas(run: RunSql, condition = 'TRUE'): Promise<read
 }
 
 async function endSessions(run: RunSql, { accounts, schemas }: ClusterFence): Promise<void> {
-  const users = accounts.map((name) => name.slice(0, name.lastIndexOf('@')));
+  const users = accounts.map(userOf);
   for (const { id, user, db } of await listSessions(run)) {
     // The session may have ended by itself, or may belong to the node.
     if (users.includes(user) || schemas.some((name) => name === db))

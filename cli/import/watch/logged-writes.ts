@@ -7,6 +7,8 @@ import {
   objectAt,
 } from '../../../mysql-bridge/formats/sql/ddl-objects.ts';
 import { queryOf, typeOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
+import { readLoggedSql } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
+import { readAccountStatement } from '../../../mysql-bridge/replication/review/added-rights.ts';
 import { loggedDdl, mappedTable } from '../../../node/changes/move/changed-schemas.ts';
 import { wireText } from '../cluster-connection.ts';
 import { recordSchema } from '../import-record.ts';
@@ -49,6 +51,9 @@ interface OpenTransaction {
   session: string | null;
   hasWritten: boolean;
 }
+
+/** Accounts are watched like the objects of a schema with this name, which MySQL does not allow. */
+export const accountsSchema = '';
 
 const sessionsMax = 100;
 /** A new primary restates the status of each event. */
@@ -103,6 +108,7 @@ export class LoggedWrites {
     open.session ??= `${open.gtid.serverUuid} ${threadId}`;
     const ddl = eventStaysDisabled.test(text) ? null : loggedDdl(event, this.#isLowerCase);
     if (ddl !== null) add(open, changesOf(ddl));
+    else if (text !== 'BEGIN') add(open, accountChangesOf(event));
     return isFirst ? text !== 'BEGIN' : text === 'COMMIT' || text === 'ROLLBACK';
   }
 
@@ -124,6 +130,17 @@ export class LoggedWrites {
 
 export function keyOfObject({ schema, kind, name }: WrittenObject): string {
   return JSON.stringify([schema, kind, kind === 'table' ? name : name.toLowerCase()]);
+}
+
+/** It stands for the accounts of this user at all hosts. */
+export function accountObject(user: string): WrittenObject {
+  return { schema: accountsSchema, kind: 'account', name: user };
+}
+
+/** The names also include the statement's other words, such as the hash of a password. */
+function accountChangesOf(event: Buffer): readonly LoggedChange[] {
+  const { kind, names } = readAccountStatement(readLoggedSql(event)) ?? {};
+  return (names ?? []).map((user) => ({ ...accountObject(user), isEmptied: kind === 'drops' }));
 }
 
 function add({ changes }: OpenTransaction, more: readonly LoggedChange[]): void {

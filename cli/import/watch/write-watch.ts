@@ -12,13 +12,22 @@ import { AttemptSession } from '../follow/attempt-session.ts';
 import { blobOf, recordSchema } from '../import-record.ts';
 import { executedGtids, type RunSql, readValue } from '../move/sql.ts';
 import { ForeignWrites, type WatchedSchema } from './foreign-writes.ts';
-import { type ImportSessions, LoggedWrites, type WrittenObject } from './logged-writes.ts';
+import {
+  accountObject,
+  accountsSchema,
+  type ImportSessions,
+  LoggedWrites,
+  type WritingTransaction,
+  type WrittenObject,
+} from './logged-writes.ts';
 import { readWrites } from './read-writes.ts';
 
 export interface WatchShell {
   readonly target: ImportTarget;
   readonly clock: Clock;
   findPorts(): Promise<FoundPorts>;
+  /** Whether an unfinished import has an account of this user. */
+  hasUser(user: string): boolean;
 }
 
 /** Why an import must not remove something. */
@@ -128,9 +137,7 @@ export class WriteWatch implements Disposable {
 
   /** Reads the log up to now. Null if the object, or the schema, holds nothing of others. */
   async obstacle(object: WrittenObject, run: RunSql): Promise<RemovalObstacle | null> {
-    const committed = await executedGtids(run);
-    while (this.#failure === null && !committed.isSubsetOf(this.#seen))
-      await this.#shell.clock.delay(pollMs, { signal: this.#stop.signal });
+    const committed = await this.#catchUp(run);
     const stored = { ...object, ...storedTable(object, this.#isLowerCase) };
     const written = this.#foreign.writtenIn(stored);
     const more = written.length > namedMax ? ` and ${written.length - namedMax} more` : '';
@@ -145,9 +152,23 @@ export class WriteWatch implements Disposable {
     return { isCertain: false, why };
   }
 
+  /** Reads the log up to now, and returns the users whose accounts another session has changed. */
+  async changedUsers(users: readonly string[], run: RunSql): Promise<ReadonlySet<string>> {
+    await this.#catchUp(run);
+    return new Set(users.filter((user) => this.#foreign.writtenIn(accountObject(user)).length > 0));
+  }
+
   [Symbol.dispose](): void {
     this.#stop.abort();
     this.#tasks.dispose();
+  }
+
+  /** Returns what the cluster has committed, when that was read or the log cannot be read. */
+  async #catchUp(run: RunSql): Promise<GtidSet> {
+    const committed = await executedGtids(run);
+    while (this.#failure === null && !committed.isSubsetOf(this.#seen))
+      await this.#shell.clock.delay(pollMs, { signal: this.#stop.signal });
+    return committed;
   }
 
   async #read(): Promise<void> {
@@ -169,7 +190,7 @@ export class WriteWatch implements Disposable {
     const reading = {
       writes: this.#writes,
       seen: this.#seen,
-      take: this.#foreign.take.bind(this.#foreign),
+      take: this.#take.bind(this),
       onServed: () => {
         this.#failure = null;
       },
@@ -184,6 +205,16 @@ export class WriteWatch implements Disposable {
       this.#seen = next;
       if (!isOld) throw thrown;
     });
+  }
+
+  #take(transaction: WritingTransaction): void {
+    // Others may have dropped the user at one host, and kept their changes at another.
+    const changes = transaction.changes.filter(
+      ({ schema, name, isEmptied }) =>
+        schema !== accountsSchema ||
+        (this.#shell.hasUser(name) && (transaction.isImport || !isEmptied)),
+    );
+    this.#foreign.take({ ...transaction, changes });
   }
 
   async #save(run: RunSql): Promise<void> {

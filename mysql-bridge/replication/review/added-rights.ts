@@ -23,6 +23,11 @@ export interface RightsStatement {
   readonly added: readonly ReadRight[] | null;
 }
 
+interface AccountStatementHead extends Pick<RightsStatement, 'names'> {
+  /** `grants-others` gives privileges that read no rows. */
+  readonly kind: RightsStatement['kind'] | 'grants-others';
+}
+
 /** Readers of the log, also in version 0.7.0, recognise a statement by these first words. */
 const firstWords = /^(?:\s*(?:GRANT|CREATE USER)\s)?/i;
 const comment = /^\/\* binraft adds ([\w-]+) \*\//;
@@ -37,6 +42,13 @@ const otherKinds: ReadonlyMap<string, RightsStatement['kind']> = new Map([
 
 /** Null unless the statement can change who may read what. */
 export function readRightsStatement(logged: LoggedSql): RightsStatement | null {
+  const { kind, names = null } = readAccountStatement(logged) ?? {};
+  if (kind === undefined || kind === 'grants-others') return null;
+  return { kind, names, added: addedIn(logged.text) };
+}
+
+/** Null unless the statement is about accounts or their privileges. */
+export function readAccountStatement(logged: LoggedSql): AccountStatementHead | null {
   if (!/grant|revoke|user|role/i.test(logged.text)) return null;
   const { sql, tokens, list } = readSql(correctAccountStatement(logged));
   const indexOf = (...words: readonly string[]): number =>
@@ -50,20 +62,20 @@ export function readRightsStatement(logged: LoggedSql): RightsStatement | null {
     /^['"]/.test(written) ? [name, stringValue(written, sql)] : name,
   );
   const isOwn = named.some((token) => isWord(token, 'current_user'));
-  return { kind, names: isOwn ? null : [...new Set(names)], added: addedIn(logged.text) };
+  return { kind, names: isOwn ? null : [...new Set(names)] };
 }
 
 function kindOf(
   [verb, object]: readonly [string, string],
   indexOf: (...words: readonly string[]) => number,
-): RightsStatement['kind'] | null {
+): AccountStatementHead['kind'] | null {
   if (verb === 'revoke') return 'revokes';
   if (verb !== 'grant')
     return /^(?:user|role)$/.test(object) ? (otherKinds.get(verb) ?? null) : null;
   const onAt = indexOf('on');
   if (onAt === -1) return 'grants-roles';
   const selectAt = indexOf('select', 'all');
-  return selectAt !== -1 && selectAt < onAt ? 'grants' : null;
+  return selectAt !== -1 && selectAt < onAt ? 'grants' : 'grants-others';
 }
 
 function encodedIn(text: string): string | undefined {
