@@ -1,6 +1,7 @@
 import { escape as quote } from 'mysql2';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { database } from '../oracle/statement.ts';
+import { testInstallation } from '../support/mysql-server.ts';
 import { inEmptySchema } from './fed-pair.ts';
 import type { TestProxy } from './proxy-support.ts';
 import { startReviewedPair } from './reviewed-pair.ts';
@@ -8,6 +9,7 @@ import { scalar } from './source-support.ts';
 
 // The proxy prepares every statement that it can see, so that the leader need not roll it back.
 
+const hasLibraries = !(await testInstallation()).version.startsWith('8.');
 let pair: Awaited<ReturnType<typeof startReviewedPair>>;
 let proxy: TestProxy;
 beforeAll(async () => {
@@ -154,7 +156,14 @@ describe('the creator of a routine', () => {
       GRANT CREATE ROUTINE ON ${database}.* TO maker`),
   );
 
+  const library = "CREATE LIBRARY l LANGUAGE JAVASCRIPT AS 'export const a = 1'";
+  const libraryCases = [
+    [0, ['SET ROLE builders', library]],
+    [1, ['SET ROLE readers', library]],
+  ] as const;
+
   test.for([
+    ...(hasLibraries ? libraryCases : []),
     [0, ['SET ROLE builders', create]],
     [0, ['SET ROLE ALL', `DO 0; ${create.replace('p()', `${database}.p()`)}; DO 0`]],
     [0, ['SET ROLE ALL; CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1']],
