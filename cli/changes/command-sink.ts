@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { messageOf } from '../../base/errors.ts';
 import { ChangesError } from '../../node/changes/errors.ts';
+import { createJsonCleaner } from '../text/terminal.ts';
 import type { ChangesSink } from './changes-sink.ts';
 
 /**
@@ -24,6 +25,7 @@ interface CommandRun {
 /** `--exec`: one run of a command gets all events up to `confirm`. Disposal kills a run. */
 export class CommandSink implements ChangesSink {
   readonly #command: string;
+  readonly #visible = createJsonCleaner();
   #run: CommandRun | null = null;
 
   constructor(command: string) {
@@ -33,7 +35,7 @@ export class CommandSink implements ChangesSink {
   async write(lines: Buffer): Promise<void> {
     this.#run ??= start(this.#command);
     const { child, fault } = this.#run;
-    const error = await new Promise((resolve) => child.stdin.write(lines, resolve));
+    const error = await new Promise((resolve) => child.stdin.write(this.#visible(lines), resolve));
     if (error) throw notConfirmed((await fault) ?? unread);
   }
 

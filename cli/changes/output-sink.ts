@@ -3,6 +3,7 @@ import { open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { ChangesError } from '../../node/changes/errors.ts';
+import { createJsonCleaner } from '../text/terminal.ts';
 import type { ChangesSink } from './changes-sink.ts';
 
 // Sinks for standard output.
@@ -31,8 +32,10 @@ export async function lastingSink(output: Writable, descriptor: number): Promise
       "--cursor-file cannot be used with a pipe, because the events in the pipe are lost if its reader crashes. Replace `| PROGRAM` with `--exec 'PROGRAM'`: the program then gets each batch of events on its standard input, and its exit status 0 moves the cursor";
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
-  // Unlike `process.stdout`, this notices a disk that takes only a part of the text.
-  const write = (text: Buffer): Promise<void> => printing(() => writeFileSync(descriptor, text));
+  const visible = createJsonCleaner();
+  // Unlike Node's stream, this notices a disk that takes only a part of the text.
+  const write = (text: Buffer): Promise<void> =>
+    printing(() => writeFileSync(descriptor, visible(text)));
   if (await endsInsideLine(descriptor, kind.size)) await write(Buffer.from('\n'));
   return {
     write,

@@ -60,19 +60,24 @@ const deleteCharacter = 0x7f;
 /** One line of JSON can be longer than the longest string. */
 const sliceBytes = 1024 * 1024;
 
-/**
- * Passes JSON on to `stream`, with escapes for the control characters that JSON allows in strings.
- * A write completes when `stream` has completed it, and its callback gets any error.
- */
-export function createJsonOutput(stream: Writable): Writable {
+/** Escapes the control characters that JSON allows in strings, in the pieces of one stream. */
+export function createJsonCleaner(): (json: Buffer) => Buffer {
   const decoder = new StringDecoder('utf8');
-  const visible = (json: Buffer): Buffer => {
+  return (json) => {
     if (isAscii(json) && !json.includes(deleteCharacter)) return json;
     const slices: Buffer[] = [];
     for (let at = 0; at < json.length; at += sliceBytes)
       slices.push(Buffer.from(visibleText(decoder.write(json.subarray(at, at + sliceBytes)))));
     return Buffer.concat(slices);
   };
+}
+
+/**
+ * Passes cleaned JSON on to `stream`. A write completes when `stream` has completed it, and its
+ * callback gets any error.
+ */
+export function createJsonOutput(stream: Writable): Writable {
+  const visible = createJsonCleaner();
   const output = new Writable({
     write: (json, _encoding, done) => stream.write(visible(json), done),
   });

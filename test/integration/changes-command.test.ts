@@ -106,6 +106,16 @@ test('after Ctrl-C the command finishes its batch, and that counts', async () =>
   expect(idsOf([...program.lines, ...rest.lines])).toEqual(fifty);
 });
 
+test.each([['> shown'], ["--exec 'cat > shown'"]])(
+  'no value can control the terminal that shows the output of %s',
+  async (output) => {
+    await run("INSERT INTO t VALUES (51, _utf8mb4 x'c29b324ae280ae')");
+    using program = changes(`--exit ${output}`);
+    expect(await program.ended, program.errors).toBe(0);
+    expect(textOf('shown')).toContain(String.raw`"body":"\u009b2J\u202e"`);
+  },
+);
+
 test('a file gets whole lines, also after half a line from a crash', async () => {
   writeFileSync(path('events'), '{"op":');
   using program = changes('--exit >> events');
