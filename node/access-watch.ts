@@ -12,6 +12,7 @@ import type {
   ConsumerIdentity,
 } from '../mysql-bridge/consumers/consumer-access.ts';
 import { ConsumerList } from '../mysql-bridge/consumers/consumer-list.ts';
+import type { InternalAccount } from '../mysql-bridge/server/mysql-server.ts';
 import type { Raft } from '../raft/raft-api.ts';
 import type { ReplicatedAdministrator } from './admin/administrators.ts';
 import type { PeerAccess } from './admin/client/peer-request.ts';
@@ -85,6 +86,13 @@ export class AccessWatch implements ReplicatedAdministrator {
   async refresh(): Promise<void> {
     if (this.#access === null || (this.known.isConfirmed && !this.isAnswered)) return;
     await withinDeadline(this.#askSoon(), loginWaitMs, this.#options.clock);
+  }
+
+  /** Whether this is still the administrator's account as its file has it. Never rejects. */
+  async isFileValid({ user, password }: InternalAccount): Promise<boolean> {
+    await this.refresh();
+    const { administrator } = this.known.admitted;
+    return administrator?.user === user && administrator.password === password;
   }
 
   /** Calls back whenever the valid or the admitted accounts of `known` have changed. */

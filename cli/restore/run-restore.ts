@@ -80,7 +80,8 @@ export async function runRestore(
     const isLowerCase = hasLowerCaseNames(mergedOptions(source.options));
     const tables = distinct(use.tables.map((table) => storedTable(table, isLowerCase)));
     const gtids = source.wanted.toString();
-    if (hasRestored(earlier, tables, gtids)) return;
+    if (hasRestored(earlier, tables, gtids))
+      return terminal.line('The interrupted swap was to this point, so nothing is left to do.');
     // MySQL returns no rows from a damaged page, and the copy is compared with the whole table.
     const used = {
       ...readable,

@@ -6,6 +6,7 @@ import type { Logger } from '../../base/logger.ts';
 import { expiredPasswordErrors, lockedAccountErrors } from '../formats/protocol/error-classes.ts';
 import { MySqlConnectionError } from '../server/client/errors.ts';
 import { MySqlConnection, type MySqlEndpoint } from '../server/client/mysql-connection.ts';
+import type { InternalAccount } from '../server/mysql-server.ts';
 import {
   type ConsumerAccess,
   type ConsumerCaller,
@@ -15,12 +16,15 @@ import {
   type ConsumerVerdict,
   classifyAccess,
 } from './consumer-access.ts';
+import type { ConsumerLogin } from './consumer-list.ts';
 
 export interface ConsumerLoginsOptions {
   /** Leads to the primary, which sees the caller's address and TLS. Throws if none is known. */
   readonly primaryFor: (caller: ConsumerCaller, purpose: 'check' | 'relay') => MySqlEndpoint;
   /** Asks the primary. */
   readonly readAccess: (identity: ConsumerIdentity) => Promise<ConsumerAccess>;
+  /** Asks the primary whether the password of a file is still valid. Never rejects. */
+  readonly isFileValid: (account: InternalAccount) => Promise<boolean>;
   /** These users are always refused, whatever their host. */
   readonly reservedUsers: readonly string[];
   readonly clock: Clock;
@@ -68,6 +72,12 @@ export class ConsumerLogins {
     if (verdict.kind !== 'admitted')
       logger.warn('consumer-refused', { user, address: origin.address, reason: verdict.reason });
     return verdict;
+  }
+
+  /** For a caller who has shown the password of a file. It also works without a primary. */
+  async checkFile({ user, password }: InternalAccount): Promise<ConsumerLogin | ConsumerRefusal> {
+    const isValid = await this.#options.isFileValid({ user, password });
+    return isValid ? { kind: 'file', user, password } : wrongPassword;
   }
 
   async #attempt(caller: ConsumerCaller, port: ConsumerPort): Promise<ConsumerVerdict> {

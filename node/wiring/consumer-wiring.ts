@@ -24,6 +24,7 @@ export function buildConsumerLogins(shell: NodeShell): ConsumerLogins {
   return new ConsumerLogins({
     primaryFor: (caller, purpose) => forwardingPortFor(caller, purpose === 'relay', shell),
     readAccess: (identity) => shell.accessWatch.readAccess(identity),
+    isFileValid: (account) => shell.accessWatch.isFileValid(account),
     reservedUsers: ['root', internalUser, replicaUser],
     clock: shell.clock,
     logger: shell.logger,

@@ -48,6 +48,12 @@ test('a password that SQL has replaced opens no port, also at a node that was do
 
   await run("ALTER USER administrator IDENTIFIED BY 'by SQL'");
 
+  // Each of these logins makes its node ask the primary, so they go to different nodes.
+  const [atBinlog, atGrpc] = await Promise.all([
+    accountAt(nodes.ports(running).binlog, login).catch(messageOf),
+    grpcAnswerAt(nodes.ports(primary).grpc, login),
+  ]);
+  for (const answer of [atBinlog, atGrpc]) expect(answer).toMatch(refused);
   for (const id of [primary, running]) expect(await logStatus(id, 'first')).toBe(401);
   await expect(log.arrayBuffer()).rejects.toThrow('terminated');
   expect(await dump.ended).toContain('new password');

@@ -160,6 +160,7 @@ async function read(request: Partial<ConsumerRequest>): Promise<unknown> {
   const logins = new ConsumerLogins({
     primaryFor: () => ({ kind: 'tcp', host: '127.0.0.1', port: pair.primary.server.port }),
     readAccess: (identity) => readAccess(root, identity),
+    isFileValid: () => Promise.resolve(false),
     reservedUsers: [],
     clock,
     logger: silentLogger,

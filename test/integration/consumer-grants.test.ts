@@ -61,6 +61,7 @@ test('a consumer may read exactly the tables from which its account can select a
   const logins = new ConsumerLogins({
     primaryFor: () => ({ kind: 'tcp', host: '127.0.0.1', port: server.port }),
     readAccess: (identity) => readAccess(root, identity),
+    isFileValid: () => Promise.resolve(false),
     reservedUsers: [],
     clock,
     logger: silentLogger,

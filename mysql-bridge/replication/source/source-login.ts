@@ -29,7 +29,7 @@ export interface SourceLoginOptions {
   readonly sha256: Sha256;
 }
 
-/** A password as a client has sent it. No bytes mean that the client has none. */
+/** A password as a client has sent it. No bytes: it has none, or has proved a known one. */
 export interface SentPassword {
   readonly user: string;
   readonly bytes: Uint8Array;
@@ -49,6 +49,7 @@ export class SourceLogin {
   readonly #options: SourceLoginOptions;
   #awaited: 'response' | 'proof' | 'password' | 'sealed-password' | 'nothing' = 'response';
   #response: HandshakeResponse | null = null;
+  #proved: SourceAccount | null = null;
 
   constructor(options: SourceLoginOptions) {
     this.#options = options;
@@ -62,6 +63,11 @@ export class SourceLogin {
   /** Null until the client has answered the greeting. */
   get user(): string | null {
     return this.#response?.user ?? null;
+  }
+
+  /** The account whose known password the client has proved, if any. */
+  get proved(): SourceAccount | null {
+    return this.#proved;
   }
 
   /** Throws MalformedPacketError. */
@@ -112,7 +118,10 @@ export class SourceLogin {
     const digest = account?.passwordDigest ?? new Uint8Array(32);
     const isRight = isFastAuthProof({ proof, nonce, digest, sha256 });
     if (account === undefined || !isRight) return { kind: 'refuse', err: accessDenied(user) };
-    return { kind: 'proved', account };
+    this.#proved = account;
+    // SQL may have replaced the password of such an account a moment ago.
+    const isChecked = account.isRelayed === true && admitsOthers === true;
+    return isChecked ? this.#check(new Uint8Array(0), null) : { kind: 'proved', account };
   }
 
   #check(payload: Uint8Array, mask: Uint8Array | null): SourceLoginStep {

@@ -88,7 +88,7 @@ export interface SourceServerOptions {
   readonly listen: ListenAddress;
   readonly accounts: readonly KnownAccount[];
   /** Checks MySQL accounts. Without it, only `accounts` can log in. */
-  readonly logins?: Pick<ConsumerLogins, 'check' | 'primaryFor'>;
+  readonly logins?: Pick<ConsumerLogins, 'check' | 'checkFile' | 'primaryFor'>;
   readonly consumers?: Pick<ConsumerList, 'add'>;
   readonly audit?: Pick<AuditRecorder, 'record'> | undefined;
   /** Needed for accounts that are relayed. */
@@ -320,10 +320,12 @@ export class SourceServer implements AsyncDisposable {
   ): Promise<ErrPacket | null> {
     const { logins } = this.#options;
     const { user } = sent;
-    const password = await this.#passwords.read(sent, facts.tls !== null);
+    const known = client.accounts.find((account) => account.user === user);
+    const password = known?.password ?? (await this.#passwords.read(sent, facts.tls !== null));
     if (password === null || logins === undefined) return loginRefused(user, wrongPassword);
     const caller = { user, password, ...facts };
-    const verdict = await logins.check(caller, 'binlog');
+    const verdict = await (known ? logins.checkFile(known) : logins.check(caller, 'binlog'));
+    if (verdict.kind === 'file') return null;
     if (verdict.kind !== 'admitted') return loginRefused(user, verdict);
     client.checked = { caller, admitted: verdict };
     return null;

@@ -186,7 +186,7 @@ export class SourceSession {
   /** The primary has accepted the password, or has refused it with `err`. */
   passwordChecked(err: ErrPacket | null, sequence: number): readonly SourceEffect[] {
     if (this.#state.kind !== 'greeted') return [];
-    return err === null ? this.#admit(null, sequence) : this.refuse(err, sequence);
+    return err === null ? this.#admit(this.#login.proved, sequence) : this.refuse(err, sequence);
   }
 
   /** Answers with an error and ends the session. */

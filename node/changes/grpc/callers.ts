@@ -17,11 +17,14 @@ import { WrongTries } from '../../admin/wrong-tries.ts';
 import { ChangesError } from '../errors.ts';
 import type { GrpcConnections } from './grpc-connections.ts';
 import type { NodeLink } from './node-link.ts';
+import type { LoginVerdict } from './service-messages.ts';
 
 export interface IncomingCall {
   readonly metadata: Metadata;
   getPeer(): string;
 }
+
+type FileAccounts = Readonly<Record<'binlog' | 'administrator', InternalAccount | null>>;
 
 export type AdmittedCall = Pick<ConsumerSession, 'client' | 'login'>;
 
@@ -40,10 +43,7 @@ export class Callers {
   }
 
   /** The primary checks every user that is not in `known`. Rejects with a ChangesError. */
-  async admit(
-    call: IncomingCall,
-    known: readonly (InternalAccount | null)[],
-  ): Promise<AdmittedCall> {
+  async admit(call: IncomingCall, known: FileAccounts): Promise<AdmittedCall> {
     const peer = call.getPeer();
     const caller = { ...credentialsOf(call), ...this.#connections.factsOf(peer) };
     const client = addressText(caller.origin.address, caller.origin.port);
@@ -67,24 +67,29 @@ export class Callers {
     }
   }
 
-  async #check(
-    caller: ConsumerCaller,
-    known: readonly (InternalAccount | null)[],
-  ): Promise<ConsumerLogin> {
+  async #check(caller: ConsumerCaller, known: FileAccounts): Promise<ConsumerLogin> {
     const { address } = caller.origin;
     const waitMs = this.#wrongTries.waitMs(address);
     if (waitMs > 0) {
       const message = `too many wrong passwords came from this address: wait ${Math.ceil(waitMs / 1000)} s`;
       throw new ChangesError('CHANGES_TOO_MANY', message);
     }
-    const account = known.find((one) => one?.user === caller.user);
-    const login = account ? compare(caller, account) : await this.#node.checkLogin(caller);
+    const login = await this.#verdictOn(caller, known);
     if (login.kind === 'wrong-password') {
       this.#wrongTries.add(address);
       this.#node.send({ kind: 'wrong-password', address });
     }
     if (login.kind !== 'file' && login.kind !== 'admitted') throw errorOfRefusal(login);
     return login;
+  }
+
+  async #verdictOn(caller: ConsumerCaller, known: FileAccounts): Promise<LoginVerdict> {
+    const { binlog, administrator } = known;
+    if (caller.user === binlog?.user) return compare(caller, binlog);
+    if (caller.user !== administrator?.user) return await this.#node.checkLogin(caller, false);
+    const login = compare(caller, administrator);
+    // SQL may have replaced the password a moment ago.
+    return login.kind === 'file' ? await this.#node.checkLogin(caller, true) : login;
   }
 }
 
@@ -105,10 +110,7 @@ function credentialsOf({ metadata }: IncomingCall): InternalAccount {
   return { user: text.slice(0, colon), password: text.slice(colon + 1) };
 }
 
-function compare(
-  caller: ConsumerCaller,
-  { user, password }: InternalAccount,
-): ConsumerLogin | ConsumerRefusal {
+function compare(caller: ConsumerCaller, { user, password }: InternalAccount): LoginVerdict {
   const shown = hash('sha256', caller.password, 'buffer');
   const isRight = timingSafeEqual(shown, hash('sha256', password, 'buffer'));
   return isRight ? { kind: 'file', user, password } : wrongPassword;

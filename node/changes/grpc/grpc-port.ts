@@ -22,7 +22,7 @@ import type { FromService, ServedStream, ServiceSettings, ToService } from './se
 export interface GrpcPortOptions {
   readonly listen: ListenAddress;
   readonly settings: () => ServiceSettings;
-  readonly logins: Pick<ConsumerLogins, 'check'>;
+  readonly logins: Pick<ConsumerLogins, 'check' | 'checkFile'>;
   readonly consumers: Pick<ConsumerList, 'add'>;
   readonly audit?: Pick<AuditRecorder, 'record'> | undefined;
   readonly peers: Pick<Peers, 'status'>;
@@ -177,7 +177,7 @@ export class GrpcPort {
     const { audit, peers, topology: feed, logger } = this.#options;
     switch (message.kind) {
       case 'check-login':
-        void this.#checkLogin(message.id, message.caller);
+        void this.#checkLogin(message.id, message.caller, message.isFile);
         break;
       case 'stream-opened':
         this.#addStream(message.id, message.stream);
@@ -214,9 +214,11 @@ export class GrpcPort {
     }
   }
 
-  async #checkLogin(id: number, caller: ConsumerCaller): Promise<void> {
+  async #checkLogin(id: number, caller: ConsumerCaller, isFile: boolean): Promise<void> {
     const send = this.#senderToCurrent();
-    send({ kind: 'verdict', id, verdict: await this.#options.logins.check(caller, 'grpc') });
+    const { logins } = this.#options;
+    const verdict = await (isFile ? logins.checkFile(caller) : logins.check(caller, 'grpc'));
+    send({ kind: 'verdict', id, verdict });
   }
 
   #addStream(id: number, stream: ServedStream): void {

@@ -122,7 +122,10 @@ export class GrpcService {
 
   #admit(call: IncomingCall): Promise<AdmittedCall> {
     const { binlogAccount, administrator, isAdministratorChecked } = this.#settings;
-    const known = [binlogAccount, isAdministratorChecked ? null : administrator];
+    const known = {
+      binlog: binlogAccount,
+      administrator: isAdministratorChecked ? null : administrator,
+    };
     return this.#callers.admit(call, known);
   }
 

@@ -1,11 +1,8 @@
-import type {
-  ConsumerCaller,
-  ConsumerVerdict,
-} from '../../../mysql-bridge/consumers/consumer-access.ts';
+import type { ConsumerCaller } from '../../../mysql-bridge/consumers/consumer-access.ts';
 import type { ConsumerSession } from '../../../mysql-bridge/consumers/consumer-list.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { Topology } from '../../cluster/topology.ts';
-import type { FromService, ServedStream, ToLink } from './service-messages.ts';
+import type { FromService, LoginVerdict, ServedStream, ToLink } from './service-messages.ts';
 
 type StreamListener = Required<Pick<ConsumerSession, 'confirm' | 'end'>>;
 
@@ -16,7 +13,7 @@ const loginsMax = 256;
 export class NodeLink {
   readonly send: (message: FromService) => void;
   readonly #watchers = new Set<(topology: Topology) => void>();
-  readonly #logins = new Map<number, (verdict: ConsumerVerdict) => void>();
+  readonly #logins = new Map<number, (verdict: LoginVerdict) => void>();
   readonly #streams = new Map<number, StreamListener>();
   #lastId = 0;
   #topology: Topology | null = null;
@@ -53,11 +50,12 @@ export class NodeLink {
     };
   }
 
-  checkLogin(caller: ConsumerCaller): Promise<ConsumerVerdict> {
+  /** `isFile`: the caller has shown the password in the administrator's file. */
+  checkLogin(caller: ConsumerCaller, isFile: boolean): Promise<LoginVerdict> {
     if (this.#logins.size >= loginsMax)
       return Promise.resolve({ kind: 'try-again', reason: 'too many logins wait for this node' });
     const id = this.#nextId();
-    this.send({ kind: 'check-login', id, caller });
+    this.send({ kind: 'check-login', id, caller, isFile });
     return new Promise((resolve) => this.#logins.set(id, resolve));
   }
 

@@ -4,10 +4,12 @@ import type { PortCertificate } from '../../../base/tls-acceptor.ts';
 import type {
   ConsumerCaller,
   ConsumerRefusal,
-  ConsumerVerdict,
   OpenAccess,
 } from '../../../mysql-bridge/consumers/consumer-access.ts';
-import type { ConsumerSession } from '../../../mysql-bridge/consumers/consumer-list.ts';
+import type {
+  ConsumerLogin,
+  ConsumerSession,
+} from '../../../mysql-bridge/consumers/consumer-list.ts';
 import type { InternalAccount } from '../../../mysql-bridge/server/mysql-server.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import type { Topology } from '../../cluster/topology.ts';
@@ -48,9 +50,11 @@ export type ToService =
   | { readonly kind: 'connection' }
   | ToLink;
 
+export type LoginVerdict = ConsumerLogin | ConsumerRefusal;
+
 /** The node's replies to the service, which chooses the `id` of a login or a stream. */
 export type ToLink =
-  | { readonly kind: 'verdict'; readonly id: number; readonly verdict: ConsumerVerdict }
+  | { readonly kind: 'verdict'; readonly id: number; readonly verdict: LoginVerdict }
   | { readonly kind: 'confirm-stream'; readonly id: number; readonly access: OpenAccess }
   | { readonly kind: 'end-stream'; readonly id: number; readonly refusal: ConsumerRefusal }
   | { readonly kind: 'topology'; readonly topology: Topology }
@@ -58,7 +62,12 @@ export type ToLink =
   | { readonly kind: 'status'; readonly status: ClusterStatus | null };
 
 export type FromService =
-  | { readonly kind: 'check-login'; readonly id: number; readonly caller: ConsumerCaller }
+  | {
+      readonly kind: 'check-login';
+      readonly id: number;
+      readonly caller: ConsumerCaller;
+      readonly isFile: boolean;
+    }
   | { readonly kind: 'stream-opened'; readonly id: number; readonly stream: ServedStream }
   | { readonly kind: 'stream-closed'; readonly id: number }
   | { readonly kind: 'watch' | 'unwatch' | 'ask-status' }
