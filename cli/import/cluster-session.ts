@@ -97,7 +97,11 @@ export class ClusterSession implements Disposable {
     } catch (thrown) {
       if (thrown instanceof ImportError) throw thrown;
       const { user, host, port } = this.#target;
-      const message = `cannot write as ${user} at ${addressText(host, port)}: ${messageOf(thrown)}`;
+      const advice =
+        errorNumber(thrown) === ErrorNumber.accessDenied
+          ? ". If SQL has changed its password, write the new one into the node's password file, or give --password-file"
+          : '';
+      const message = `cannot write as ${user} at ${addressText(host, port)}: ${messageOf(thrown)}${advice}`;
       throw new ImportError('IMPORT_INTERRUPTED', message, thrown);
     }
   }
