@@ -18,6 +18,8 @@ export type Ask = (
 
 const timeoutMs = scaledDeadline(10_000);
 const firstPollMs = 10;
+/** The lock may have just been released, with the answer to the earlier question on its way. */
+const graceMs = scaledDeadline(100);
 
 export class ReviewBlockedError extends OperationalError {
   override readonly name = 'ReviewBlockedError';
@@ -36,8 +38,8 @@ export interface WatchedConnectionOptions {
 export class WatchedConnection {
   readonly #options: WatchedConnectionOptions;
   #turn: Promise<unknown> = Promise.resolve();
-  /** A question that was given up still waits, and so would all later ones. */
-  #isBlocked = false;
+  /** The end of a question that was given up. While it waits, so would all later ones. */
+  #givenUp: Promise<void> | null = null;
 
   constructor(options: WatchedConnectionOptions) {
     this.#options = options;
@@ -60,16 +62,16 @@ export class WatchedConnection {
 
   async #ask(sql: string, values: readonly (string | number)[]): Promise<readonly SqlRow[]> {
     const { clock, connection, patienceMs } = this.#options;
-    if (this.#isBlocked) throw blocked('it waits for a lock');
+    if (this.#givenUp !== null && !(await withinDeadline(this.#givenUp, graceMs, clock)))
+      throw blocked('it waits for a lock');
     const answer = connection.query(sql, { values, timeoutMs });
     const answered = answer.then(() => undefined);
     let lockedMs = 0;
     for (let pollMs = firstPollMs; !(await withinDeadline(answered, pollMs, clock)); pollMs *= 2) {
       lockedMs = (await this.#waitsForLock()) ? lockedMs + pollMs : 0;
       if (lockedMs < patienceMs) continue;
-      this.#isBlocked = true;
-      void Promise.allSettled([answer]).then(() => {
-        this.#isBlocked = false;
+      this.#givenUp = Promise.allSettled([answer]).then(() => {
+        this.#givenUp = null;
       });
       throw blocked('it waits for a lock');
     }
