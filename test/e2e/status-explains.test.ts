@@ -27,6 +27,7 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
+import { untilVerified } from '../support/verified-nodes.ts';
 
 // Checks what `binraft status` reports for each problem, and runs each command that it suggests.
 // The tests share one cluster, and all but the last leave it healthy. As root, the cluster gets its
@@ -51,7 +52,7 @@ beforeAll(async () => {
     'CREATE DATABASE IF NOT EXISTS says',
     'CREATE TABLE IF NOT EXISTS says.t (id INT PRIMARY KEY AUTO_INCREMENT, v LONGTEXT)',
   ]);
-  await cluster.settled();
+  await untilVerified(cluster);
 });
 
 afterAll(async () => {
