@@ -166,7 +166,7 @@ export class NodeComparison implements CheckHost {
   }
 
   async keep(request: Parameters<CheckHost['keep']>[0]): Promise<CheckReport> {
-    const { cluster, connect, world, copies, verification } = this.#wiring;
+    const { cluster, world, copies, verification } = this.#wiring;
     const plan = keepPlan(await cluster(), request.primary);
     if (!plan.isPrimary) {
       throw new OperationalError('ADMIN_REFUSED', `${request.primary} must be the primary first`);
@@ -174,7 +174,7 @@ export class NodeComparison implements CheckHost {
     const nodes = this.nodes(request.signal);
     this.#keeps = request.primary;
     const report = await this.#run({ ...request, wanted: [] }, (onProgress) =>
-      keepPrimary({ ...request, ...plan, nodes, copies, connect, clock: world.clock, onProgress }),
+      keepPrimary({ ...request, ...plan, nodes, copies, clock: world.clock, onProgress }),
     ).finally(() => {
       this.#keeps = null;
     });

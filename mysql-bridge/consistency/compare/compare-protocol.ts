@@ -1,5 +1,6 @@
 import { currentRowFormat, type RowFormat } from '../../formats/sql/row-text.ts';
 import type { Key, RowRange, TableName } from '../../formats/sql/table-sql.ts';
+import type { KeptTables } from '../../replication/replay/decisions/kept-data.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
 import { CompareError, type CompareFaultKind } from '../repair/compare-error.ts';
 import type { ReseedRequest } from '../repair/core/repair-types.ts';
@@ -26,7 +27,7 @@ export const compareMethod = 2;
  * revision 1: it lacks `indexes`, `differs`, `checked`, `chosenRows` and `entryZone`, and ignores
  * `rowFormat` and the `accounts` of a range. Version 0.4.0 has revision 3, and lacks `pages`.
  * Versions 0.5.0 and 0.6.0 have revision 4, and lack `changed`. Version 0.7.0 has revision 5, and
- * lists no libraries.
+ * lacks libraries and `kept`.
  */
 export const compareRevision = 6;
 export const librariesRevision = 6;
@@ -214,6 +215,8 @@ export interface CompareAnswers {
   readonly reseed: Record<string, never>;
   /** To the primary: a replica has refused a transaction, so the primary flushes its redo log. */
   readonly flush: Record<string, never>;
+  /** To the primary, which logs it for the consumers of changes: an operator keeps its rows. */
+  readonly kept: Record<string, never>;
   /** To all nodes: how far the background check is. */
   readonly record: Record<string, never>;
 }
@@ -309,6 +312,7 @@ interface CompareArguments {
   };
   readonly reseed: ReseedRequest;
   readonly flush: Record<string, never>;
+  readonly kept: { readonly tables: KeptTables };
   /** See `CheckRecord`. The receiver validates it. */
   readonly record: { readonly record: unknown };
 }

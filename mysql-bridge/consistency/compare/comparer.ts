@@ -7,6 +7,7 @@ import type { RoleState } from '../../replication/role/core/role-types.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import { CompareError } from '../repair/compare-error.ts';
 import { hasPrimaryData } from '../repair/core/primary-roles.ts';
+import { announceKept } from './announce-kept.ts';
 import { awaitWriters } from './await-writers.ts';
 import { hashChosenRows } from './chosen-rows.ts';
 import {
@@ -167,6 +168,9 @@ export class Comparer {
         return await this.#parts.prepare(request.with);
       case 'flush':
         this.#parts.onFlush();
+        return {};
+      case 'kept':
+        await announceKept(request.with.tables, this.#parts);
         return {};
       case 'record':
         await this.#parts.onRecord(request.with.record);

@@ -1,13 +1,9 @@
-import { scaledDeadline } from '../../../base/deadline.ts';
 import { OperationalError } from '../../../base/errors.ts';
-import {
-  type KeptTables,
-  keptDataStatement,
-} from '../../replication/replay/decisions/kept-data.ts';
-import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import type { KeptTables } from '../../replication/replay/decisions/kept-data.ts';
 import type { CopySource } from '../repair/copy-source.ts';
 import { ReplicaRepairs } from '../row-repair/replica-repairs.ts';
 import { type CheckReport, isBrokenOff } from './check-report.ts';
+import { faultOf } from './compare-protocol.ts';
 import { type CheckRunOptions, runCheck } from './check-run.ts';
 import { wholeScope } from './core/statement-scope.ts';
 
@@ -20,11 +16,7 @@ export interface KeepPrimaryRequest
   /** The primary has applied the log at least up to here. */
   readonly appliedIndex: number;
   readonly copies: Pick<CopySource, 'forbidReplay'> | undefined;
-  /** Connects to the primary, which tells the consumers of changes what was kept. */
-  readonly connect?: () => Pick<SqlConnection, 'query' | 'close'>;
 }
-
-const commitTimeoutMs = scaledDeadline(30_000);
 
 /** `binraft repair --keep`: repairs every replica that differs from the primary, or is stuck. */
 export async function keepPrimary(request: KeepPrimaryRequest): Promise<CheckReport> {
@@ -50,16 +42,24 @@ export async function keepPrimary(request: KeepPrimaryRequest): Promise<CheckRep
   if (report.differences.length > 0)
     await request.copies?.forbidReplay({ first: fromIndex, last: fromIndex });
   const kept = nodes.length === 1 && stuck.length > 0 ? 'all' : unexplainedTables(report);
-  const connection = kept.length > 0 ? request.connect?.() : undefined;
-  await connection
-    ?.query(keptDataStatement(kept), { timeoutMs: commitTimeoutMs })
-    .finally(() => connection.close());
+  if (kept.length > 0) await tellConsumers(kept, request);
   for (const node of request.nodes) {
     const own = report.differences.filter(({ odd }) => odd.includes(node.id));
     if (own.length > 0 || stuck.includes(node.id))
       await repairs.repair(node.id, own, () => node.ask('reseed', reseed));
   }
   return { ...report, ...repairs.report };
+}
+
+async function tellConsumers(
+  tables: KeptTables,
+  { nodes, primary }: KeepPrimaryRequest,
+): Promise<void> {
+  const node = nodes.find(({ id }) => id === primary);
+  const fault = node && (await faultOf(node.ask('kept', { tables })));
+  if (!fault) return;
+  const message = `nothing was replaced, because ${primary} could not log the choice for the consumers of changes (${fault.message}); run the command again with --admin of ${primary}`;
+  throw new OperationalError('ADMIN_REFUSED', message, { retryable: true });
 }
 
 /** Where most servers agree with the primary, it has what the log gives. */
