@@ -3,8 +3,8 @@ import type { KeptTables } from '../../replication/replay/decisions/kept-data.ts
 import type { CopySource } from '../repair/copy-source.ts';
 import { ReplicaRepairs } from '../row-repair/replica-repairs.ts';
 import { type CheckReport, isBrokenOff } from './check-report.ts';
-import { faultOf } from './compare-protocol.ts';
 import { type CheckRunOptions, runCheck } from './check-run.ts';
+import { faultOf } from './compare-protocol.ts';
 import { wholeScope } from './core/statement-scope.ts';
 
 export interface KeepPrimaryRequest

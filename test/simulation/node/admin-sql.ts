@@ -69,8 +69,6 @@ const forms: readonly Form[] = [
   ],
   [/^RESET BINARY LOGS AND GTIDS$/, () => done({ kind: 'reset-binary-logs' })],
   [/^FLUSH LOCAL BINARY LOGS$/, () => done({ kind: 'flush-binary-logs' })],
-  // The simulation has no consumers of changes, so this note for them is not logged.
-  [/^FLUSH OPTIMIZER_COSTS \/\* binraft keeps /, () => done({ kind: 'ping' })],
   [/^FLUSH LOCAL ENGINE LOGS$/, () => done({ kind: 'flush-engine-logs' })],
   // The model has no events and no table locks, so nobody but clients blocks a switchover.
   [/AS holds_lock|^SHOW PROCESSLIST$/, () => done({ kind: 'ping' })],

@@ -1,12 +1,11 @@
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
 import {
   type CheckRunOptions,
   runCheck,
 } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
 import { keepPrimary } from '../../../../mysql-bridge/consistency/compare/keep-primary.ts';
-import { keptTablesIn } from '../../../../mysql-bridge/replication/replay/decisions/kept-data.ts';
 import { type FakeNode, InstantClock, threeNodes } from '../compare/fake-nodes.ts';
 
 function three(rowCount = 200): ReturnType<typeof threeNodes> {
@@ -139,18 +138,17 @@ test.each([
   ['the primary', 0, 1],
   ['one replica', 1, 0],
 ] as const)(
-  'to keep the primary while %s differs from most (%i) is announced %i times',
+  'to keep the primary while %s differs from most (%i) is sent to the primary %i times',
   async (_, odd, count) => {
     const nodes = three();
     nodes[odd].rows.set(5, 'other');
-    const announced: unknown[] = [];
-    const query = (sql: string) =>
-      Promise.resolve([]).finally(() => announced.push(keptTablesIn(sql)));
-    const connect = () => ({ query, close: () => undefined });
-    const choice = { primary: 'n1', stuck: [], appliedIndex: 0, copies: undefined, connect };
+    const spies = nodes.map((node) => vi.spyOn(node, 'ask'));
+    const choice = { primary: 'n1', stuck: [], appliedIndex: 0, copies: undefined };
 
     const { differences } = await keepPrimary({ ...optionsOf(nodes), ...choice });
 
-    expect(announced).toEqual(Array(count).fill([differences[0]?.table]));
+    const announced = spies.map(({ mock }) => mock.calls.filter(([name]) => name === 'kept'));
+    const request = ['kept', { tables: [differences[0]?.table] }];
+    expect(announced).toEqual([Array(count).fill(request), [], []]);
   },
 );
