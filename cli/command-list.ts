@@ -22,7 +22,6 @@ export const definitions: readonly Definition[] = [
   [['report'], async () => (await import('./commands/report.ts')).addReport],
   [['drain', 'undrain'], async () => (await import('./commands/drain.ts')).addDrainCommands],
   [['restart'], async () => (await import('./commands/restart.ts')).addRestart],
-  [['require-tls'], async () => (await import('./commands/require-tls.ts')).addRequireTls],
   [
     ['add', 'remove', 'replace', 'promote', 'demote', 'upgrade', 'recover', 'rescue', 'salvage'],
     async () => (await import('./commands/members.ts')).addMemberCommands,
