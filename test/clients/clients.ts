@@ -5,10 +5,11 @@ export interface Client {
   readonly name: string;
   /** Debian packages; the first one has the client's version. */
   readonly debian?: readonly string[];
-  /** An npm package, which is either installed separately or a dependency of this project. */
+  /** An npm package, which is installed separately. */
   readonly npm?: {
     readonly name: string;
-    readonly isOurs?: boolean;
+    /** What is installed under that name. The default is the newest release. */
+    readonly source?: string;
     /** Other packages that it needs but does not depend on. */
     readonly companions?: readonly string[];
   };
@@ -28,7 +29,6 @@ export interface ClientPaths {
 }
 
 const here: string = import.meta.dirname;
-const ourDirectory = join(here, '../../');
 /** The system's Python, which has the distribution's packages. */
 const python = ['/usr/bin/python3', join(here, 'python.py')];
 const commandLine = [process.execPath, join(here, 'command-line.ts')];
@@ -54,8 +54,8 @@ export function allClients({
     { name: 'mariadb', debian: ['mariadb-client'], command: [...commandLine, 'mariadb'] },
     {
       name: 'mysql2, before it needed an option',
-      npm: { name: 'mysql2-released', isOurs: true },
-      command: [...javascript, ourDirectory, 'mysql2-released/promise', '{}'],
+      npm: { name: 'mysql2-3.24', source: 'npm:mysql2@3.24.6' },
+      command: [...javascript, npmDirectory, 'mysql2-3.24/promise', '{}'],
     },
     {
       name: 'mysql2',

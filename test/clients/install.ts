@@ -5,7 +5,6 @@ import { promisify } from 'node:util';
 import type { Client } from './clients.ts';
 
 const run = promisify(execFile);
-const ourDirectory = join(import.meta.dirname, '../../');
 
 /**
  * Installs Debian packages system-wide with `apt-get`, and the newest npm packages in a separate
@@ -31,15 +30,20 @@ export async function installClients(
     }
   }
   const modules = clients.flatMap(({ npm }) =>
-    npm === undefined || npm.isOurs ? [] : [npm.name, ...(npm.companions ?? [])],
+    npm === undefined
+      ? []
+      : [
+          `${npm.name}@${npm.source ?? 'latest'}`,
+          ...(npm.companions ?? []).map((name) => `${name}@latest`),
+        ],
   );
   if (modules.length === 0) return;
-  const newest = [...new Set(modules)].map((name) => `${name}@latest`);
-  say(`installs into ${npmDirectory}: ${newest.join(' ')}`);
+  const specs = [...new Set(modules)];
+  say(`installs into ${npmDirectory}: ${specs.join(' ')}`);
   mkdirSync(npmDirectory, { recursive: true });
   // Under `npm run --silent`, npm would fail without a reason.
   const options = ['--prefix', npmDirectory, '--no-audit', '--no-fund', '--loglevel=error'];
-  await run('npm', ['install', ...options, ...newest]);
+  await run('npm', ['install', ...options, ...specs]);
 }
 
 /** Returns null if a part of the client is not installed. */
@@ -48,8 +52,7 @@ export async function versionOf(
   paths: { readonly npmDirectory: string; readonly serverVersion: string },
 ): Promise<string | null> {
   if (npm !== undefined) {
-    const directory = npm.isOurs === true ? ourDirectory : paths.npmDirectory;
-    const path = join(directory, 'node_modules', npm.name, 'package.json');
+    const path = join(paths.npmDirectory, 'node_modules', npm.name, 'package.json');
     if (!existsSync(path)) return null;
     const { version }: { readonly version: string } = JSON.parse(readFileSync(path, 'utf8'));
     return version;

@@ -4,11 +4,11 @@ import { successCount, type Verdict } from '../oracle/case-runner.ts';
 import { refusals } from '../oracle/documented.ts';
 import { repairKind } from '../oracle/finds.ts';
 import { Oracle } from '../oracle/oracle.ts';
-import { extractRelease } from '../oracle/program.ts';
 import { renderCounterexample, runCase, shrink } from '../oracle/search.ts';
 import type { Statement } from '../oracle/statement.ts';
 import { StockReplica } from '../oracle/stock-replica.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { ReleasedProgram } from '../support/released-program.ts';
 
 // Always the same cases, so that a run fails only for what was changed. `npm run test:oracle`
 // looks for new faults.
@@ -120,7 +120,7 @@ describe('the working tree', () => {
 // Each check must see a real fault.
 describe('version 0.7.0', () => {
   beforeAll(async () => {
-    const release = extractRelease('3a8bf493');
+    const release = new ReleasedProgram('3a8bf493');
     oracle = await Oracle.start({ basePort: basePortOf('oracle'), main: release.main });
     return () => oracle[Symbol.asyncDispose]().finally(() => release[Symbol.dispose]());
   });

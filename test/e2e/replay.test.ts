@@ -8,7 +8,6 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { canMountVolumes } from '../support/volume.ts';
@@ -21,7 +20,6 @@ import {
   rowsOn,
   runSession,
   settle,
-  stuckAt,
 } from './replay-support.ts';
 
 // Transactions that a stock replica refuses or applies wrongly, when the primary is lost before any
@@ -98,51 +96,6 @@ test('a failover, a restore and a recovery all have the rows of the lost primary
   await using recovered = await BinraftCluster.start(options);
   await using root = await connectRoot(recovered.node((await recovered.leader()).node));
   expect(await rowsOf(root, summary)).toEqual(expected);
-});
-
-test('a cluster of 0.2.0 that has stopped for good goes on after an upgrade, and its backup restores', async () => {
-  using released = new ReleasedProgram('992b4ec');
-  await using nodes = await LoneNodes.prepared(basePort);
-  nodes.allowEarlierReleases();
-  for (const id of ids) nodes.start(id, released.main);
-  await runSession(nodes, await settle(nodes), schema);
-  const backup = join(nodes.directory, 'backup');
-  await released.run(['backup', backup, '--admin', nodes.adminAddress('n1')]);
-  const left = await commitAndLosePrimary(nodes, await settle(nodes), 'shop.c', session);
-  await stuckAt(nodes, left);
-  await released.run(['backup', backup, '--admin', nodes.adminAddress(left[0] ?? '')]);
-
-  for (const id of left) await nodes.stop(id, 'SIGKILL');
-  for (const id of left) nodes.start(id);
-
-  const expected = await expectedOn(nodes, await settle(nodes, left));
-  for (const id of left) expect(await rowsOn(nodes, id, summary)).toEqual(expected);
-  expectNoRebuild(nodes);
-  const restore = [backup, '--port', String(basePort + 50)];
-  const { rows } = await restoredRows(restore, join(nodes.directory, 'restored'), summary);
-  expect(rows).toEqual(expected);
-});
-
-test("the changelog's steps find and repair replicas that have drifted under 0.2.0", async () => {
-  using released = new ReleasedProgram('992b4ec');
-  await using nodes = await LoneNodes.prepared(basePort);
-  nodes.allowEarlierReleases();
-  for (const id of ids) nodes.start(id, released.main);
-  await runSession(nodes, await settle(nodes), schema);
-  const drifting = session.filter((sql) => !/^(?:DELETE|UPDATE)/.test(sql));
-  await runSession(nodes, await settle(nodes), drifting);
-  const right = await rowsOn(nodes, await settle(nodes), summary);
-  const check = () => released.run(['check', '--admin', nodes.adminAddress('n1')]);
-  await expect(check()).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining('sale') });
-
-  await runSession(nodes, 'n1', ['ALTER TABLE shop.sale ALGORITHM = INSTANT']);
-
-  for (const id of ids) {
-    const isRight = async () => String(await rowsOn(nodes, id, summary)) === String(right) || null;
-    await eventually(isRight, `${id} has the primary's rows`);
-  }
-  await settle(nodes);
-  await expect(check()).resolves.toBeUndefined();
 });
 
 test('a refused transaction is retried in a careful form, without a primary', async () => {

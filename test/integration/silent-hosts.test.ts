@@ -18,8 +18,6 @@ test.skipIf(!hasFirewall)(
       'a slow reader and a short cut: 30000000 bytes',
       'a stream of the admin port: closed at both ends',
       "an import's statement: lost",
-      'a follower of 0.4.0: unlocked',
-      'a primary of 0.4.0: PROXY_OUTCOME_UNKNOWN',
     ]);
   },
 );

@@ -1,8 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { Connection } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { PendingLogins } from '../../base/pending-logins.ts';
@@ -16,8 +14,7 @@ import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.
 import { nodeId } from '../../raft/core/types.ts';
 import { dropPackets } from '../support/firewall.ts';
 import { lowPort } from '../support/low-port.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
-import { scalarOf, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
+import { serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
 // Runs in an isolated network. Drops the packets of connections without heartbeats, all at once,
 // and prints what becomes of each.
@@ -28,11 +25,6 @@ const cluster = { secret: 'secret', clusterId: '12345678' };
 const authority = await clusterAuthority(cluster.secret, cluster.clusterId);
 await using stack = new AsyncDisposableStack();
 const server = stack.use(await startAppServer(1));
-/** Version 0.4.0. */
-const released = stack.use(new ReleasedProgram('5938480'));
-const old: { startProxy: typeof startProxy } = await import(
-  join(released.main, '../../test/integration/proxy-support.ts')
-);
 
 // TCP alone would end these connections too, but only after 15 minutes.
 const deadline = AbortSignal.timeout(240_000);
@@ -43,8 +35,6 @@ const cases = {
   'a slow reader and a short cut': disturbedSocket(),
   'a stream of the admin port': lostStream(),
   "an import's statement": lostImport(),
-  'a follower of 0.4.0': lostOldFollower(),
-  'a primary of 0.4.0': lostOldPrimary(),
 };
 for (const [name, outcome] of Object.entries(cases))
   process.stdout.write(`${name}: ${await unlessAborted(deadline, outcome)}\n`);
@@ -106,9 +96,9 @@ async function lostStream(): Promise<string> {
   return 'closed at both ends';
 }
 
-async function startNode(start: typeof startProxy, node: string): Promise<TestProxy> {
+async function startNode(node: string): Promise<TestProxy> {
   const any = { host: '0.0.0.0', port: 0 };
-  const proxy = await start({
+  const proxy = await startProxy({
     ...server.logins,
     addresses: { readWrite: any, readOnly: any, forwardReadWrite: any, forwardReadOnly: any },
     workers: 1,
@@ -120,7 +110,7 @@ async function startNode(start: typeof startProxy, node: string): Promise<TestPr
 }
 
 async function lostImport(): Promise<string> {
-  const port = (await startNode(startProxy, 'n1')).proxy.ports.readWrite;
+  const port = (await startNode('n1')).proxy.ports.readWrite;
   const session = await connectToCluster({
     host,
     port,
@@ -130,34 +120,4 @@ async function lostImport(): Promise<string> {
   });
   silence(port);
   return (await session.query('DO 1').catch(hasLostConnection)) === true ? 'lost' : 'answered';
-}
-
-async function forward(
-  from: typeof startProxy,
-  to: typeof startProxy,
-): Promise<{ readonly session: Connection; readonly port: number }> {
-  const port = (await startNode(to, 'n1')).proxy.ports.forwardReadWrite;
-  const following = await startNode(from, 'n2');
-  const readWrite = { kind: 'remote', nodeId: nodeId('n1'), host, port } as const;
-  following.proxy.setView({ readWrite, readOnly: null });
-  await following.proxy.awaitWorkers();
-  const session = await following.connect();
-  await session.query(`SELECT '${'x'.repeat(8_000_000)}' AS text`);
-  return { session, port };
-}
-
-async function lostOldFollower(): Promise<string> {
-  const { session, port } = await forward(old.startProxy, startProxy);
-  await session.query("DO GET_LOCK('held', 0)");
-  // The command arrives, and its answer does not.
-  dropPackets(`tcp sport ${port}`);
-  session.query('DO 1').catch(messageOf);
-  const isFree = await scalarOf(await server.connect(), "SELECT GET_LOCK('held', 45)");
-  return isFree ? 'unlocked' : 'locked';
-}
-
-async function lostOldPrimary(): Promise<unknown> {
-  const { session, port } = await forward(startProxy, old.startProxy);
-  silence(port);
-  return /PROXY_\w+/.exec(await session.query('COMMIT').then(String, messageOf));
 }

@@ -1,8 +1,5 @@
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Terminal } from '../../cli/text/terminal.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
 
 // A process for each command would take longer than a case does. So the functions behind
 // `binraft changes`, `backup` and `restore` run in this process, and come from the tested release.
@@ -26,13 +23,6 @@ const paths: readonly string[] = [
   '../node/backup/backup-log.ts',
   '../node/backup/manifests.ts',
 ];
-
-/** Only releases before 0.7.0 need the earlier driver, which later ones would warn about. */
-export function extractRelease(commit: string): ReleasedProgram {
-  const release = new ReleasedProgram(commit);
-  rmSync(join(release.main, '../../node_modules'), { recursive: true });
-  return release;
-}
 
 /** `main` is the `cli/main.ts` of a release. The default is the working tree's. */
 export async function loadProgram(

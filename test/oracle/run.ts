@@ -7,10 +7,10 @@ import { renderTable } from '../../cli/text/table.ts';
 import { createTerminal } from '../../cli/text/terminal.ts';
 import { chooseMysql } from '../run/other-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { ReleasedProgram } from '../support/released-program.ts';
 import { type CaseRunner, successCount, type Verdict } from './case-runner.ts';
 import { caseFamilies } from './generator/cases.ts';
 import { Oracle } from './oracle.ts';
-import { extractRelease } from './program.ts';
 import {
   type CaseId,
   endingOf,
@@ -77,7 +77,7 @@ async function main(): Promise<number> {
   if (options.mysqls.length > 1) return await searchEach(options);
   const [mysql = usualMysql] = options.mysqls;
   if (mysql !== usualMysql) await chooseMysql(mysql);
-  using release = options.release === undefined ? null : extractRelease(options.release);
+  using release = options.release === undefined ? null : new ReleasedProgram(options.release);
   terminal.line(`Seed ${options.seed}. Starting the servers.`);
   await using runner = options.testsStock
     ? await StockReplica.start()

@@ -46,7 +46,7 @@ const users = [
   'status-explains',
   'transfer',
   'up',
-  'upgrade',
+  'other-history',
   'server-features',
   'page',
   'changes',

@@ -87,8 +87,8 @@ export class LoneNodes implements AsyncDisposable {
     return addressText(this.#hostOf(id), this.ports(id).admin);
   }
 
-  /** Replaces the member list in a node's `node.yaml`. */
-  editMembers(id: string, ids: readonly string[]): void {
+  /** Replaces the member list in a node's `node.yaml`. With `relay`, all are reached there. */
+  editMembers(id: string, ids: readonly string[], relay?: string): void {
     const path = join(this.directoryOf(id), 'node.yaml');
     const config = parse(readFileSync(path, 'utf8'));
     const members = [...new Set(ids)].map((member) => {
@@ -98,7 +98,7 @@ export class LoneNodes implements AsyncDisposable {
         ports;
       return {
         id: member,
-        host: this.#hostOf(member),
+        host: relay ?? this.#hostOf(member),
         raftPort,
         adminPort,
         forwardReadWritePort,
@@ -107,20 +107,6 @@ export class LoneNodes implements AsyncDisposable {
     });
     config.listen.host = this.#hostOf(id);
     writeFileSync(path, stringify({ ...config, members }));
-  }
-
-  /** Removes the fields that the earliest release does not know from every `node.yaml`. */
-  allowEarlierReleases(): void {
-    for (const id of allIds) {
-      const path = join(this.directoryOf(id), 'node.yaml');
-      const config = parse(readFileSync(path, 'utf8'));
-      delete config.accounts.administrator;
-      delete config.admin;
-      delete config.listen.grpcPort;
-      delete config.mysql.timeZones;
-      delete config.mysql.statistics;
-      writeFileSync(path, stringify(config));
-    }
   }
 
   /** Adds or changes settings in a node's `node.yaml`. */

@@ -1,9 +1,10 @@
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { lastRelease } from '../../bench/core/last-release.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -14,23 +15,16 @@ export function extractCommit(commit: string, directory: string): void {
 }
 
 /**
- * Lets the source of an earlier release in `directory` find the mysql2 of its time. Today's
- * driver refuses its logins without TLS, and would encode the bytes of its imports a second time.
+ * The source of a release from the Git history, with today's dependencies. What only that release
+ * imports must stay in `devDependencies`.
  */
-export function addReleasedDriver(directory: string): void {
-  const driver = join(root, 'node_modules/mysql2-released');
-  cpSync(driver, join(directory, 'node_modules/mysql2'), { recursive: true });
-}
-
-/** The source of an earlier release from the Git history, with today's other dependencies. */
 export class ReleasedProgram implements Disposable {
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'binraft-released-'));
   readonly #source: string = join(this.#directory, 'source');
 
-  constructor(commit: string) {
+  constructor(commit: string = lastRelease.commit) {
     mkdirSync(this.#source);
     extractCommit(commit, this.#source);
-    addReleasedDriver(this.#source);
     symlinkSync(join(root, 'node_modules'), join(this.#directory, 'node_modules'));
   }
 

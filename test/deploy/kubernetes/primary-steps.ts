@@ -39,15 +39,15 @@ async function clientOf(db: Release, suffix: string): Promise<Client> {
   };
 }
 
-/** Waits until the ready endpoints of the Service are these pods. */
-async function leadsTo(db: Release, ...pods: readonly string[]): Promise<void> {
+/** Waits until this pod is the only ready endpoint of the Service. */
+async function leadsTo(db: Release, pod: string): Promise<void> {
   const path = '.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name';
   const selector = `--selector=kubernetes.io/service-name=${db.name}-primary`;
   await eventually(async () => {
     const found = await fieldOf(path, 'endpointslices', selector);
-    if (found.split(' ').sort().join() === pods.join()) return true;
+    if (found === pod) return true;
     throw new Error(`it leads to ${found}`);
-  }, `the Service leads to ${pods}`);
+  }, `the Service leads to ${pod}`);
 }
 
 /** The Service leads to the primary, and kube-proxy knows that. */
@@ -202,7 +202,7 @@ async function resetService({ db }: Site): Promise<void> {
   assert.notEqual(await token(), oldToken);
 }
 
-/** While a node of version 0.5.0 leads, the others select all pods. */
+/** The Service follows a primary of the last release and one of this version. */
 async function fromOldChart(): Promise<void> {
   const old = new Release('old');
   const lead = async (pod: string): Promise<void> => {
@@ -217,12 +217,10 @@ async function fromOldChart(): Promise<void> {
   await replaceFrom(2);
   await old.helm('upgrade', chart, '--reuse-values', '--set=image.tag=');
   await replaceFrom(2);
-  await lead('old-0');
-  await leadsTo(old, 'old-0', 'old-1', 'old-2');
-  await lead('old-2');
-  await leadsTo(old, 'old-2');
-  await lead('old-1');
-  await leadsTo(old, 'old-0', 'old-1', 'old-2');
+  for (const pod of ['old-0', 'old-2', 'old-1']) {
+    await lead(pod);
+    await leadsTo(old, pod);
+  }
   await replaceFrom(0);
   await settled(old);
   await verifyCertificate(old, 'old-primary', 'data/ca.pem');

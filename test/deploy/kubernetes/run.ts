@@ -39,7 +39,7 @@ if (unknown !== undefined) {
 }
 
 const results = ['kubernetes', ...positionals].join('-');
-enterBox('kubernetes', { results });
+enterBox('kubernetes', { results, hasLastRelease: true });
 const { appVersion } = parse(readFileSync(join(chart, 'Chart.yaml'), 'utf8'));
 await startKubernetes(`localhost/binraft:${appVersion}`);
 keepPodLogs();

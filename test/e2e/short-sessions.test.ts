@@ -5,81 +5,73 @@ import { readTcpTable, socketsIn } from '../../base/tcp-table.ts';
 import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { releases } from '../support/released-data.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { verify } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
 
-// Clients open a connection for each statement. n3 runs version 0.6.0, which uses no link twice.
+// Clients open a connection for each statement.
 
 const ids = ['n1', 'n2', 'n3'];
 const sessions = 40;
 let nodes: LoneNodes;
-let released: ReleasedProgram;
 
-export function shortSessionTests(basePort: number): void {
-  beforeAll(async () => {
-    released = new ReleasedProgram(releases['0.6.0'].commit);
-    nodes = await LoneNodes.prepared(basePort);
-    for (const id of ids) nodes.start(id, id === 'n3' ? released.main : undefined);
-    await using app = await nodes.connect('n1');
-    await app.query('CREATE DATABASE short');
+beforeAll(async () => {
+  nodes = await LoneNodes.prepared(basePortOf('other-history') + 60);
+  for (const id of ids) nodes.start(id);
+  await using app = await nodes.connect('n1');
+  await app.query('CREATE DATABASE short');
+});
+
+afterAll(async () => {
+  await nodes?.[Symbol.asyncDispose]();
+});
+
+test('links are used again, and carry nothing from one session to the next', async () => {
+  await lead('n1');
+  for (const from of ['n2', 'n3'])
+    expect(await newLinks({ from, to: 'n1' })).toBeLessThan(sessions / 2);
+  for (const id of ids)
+    for (let count = 0; count < sessions / 4; count += 1) await read(nodes.ports(id).readOnly);
+});
+
+test('no login fails while the cluster secret is changed', async () => {
+  const file = join(nodes.directory, 'cluster.secret');
+  const { errors } = await expectNoLoss('secret', async (load) => {
+    copyFileSync(file, `${file}.old`);
+    writeFileSync(file, 'a new secret\n');
+    await untilAll(({ oldSecretCheck }) => oldSecretCheck !== undefined, 'have both secrets');
+    await load.progress(20);
+    rmSync(`${file}.old`);
+    await untilAll(({ oldSecretCheck }) => oldSecretCheck === undefined, 'have one secret');
   });
+  expect(errors).toEqual(new Map());
+});
 
-  afterAll(async () => {
-    await nodes?.[Symbol.asyncDispose]();
-    released?.[Symbol.dispose]();
-  });
-
-  test('links are used again only between two nodes of this version', async () => {
-    await lead('n3');
-    expect(await newLinks({ from: 'n2', to: 'n3' })).toBeGreaterThan(sessions / 2);
-    await lead('n1');
-    expect(await newLinks({ from: 'n2', to: 'n1' })).toBeLessThan(sessions / 2);
-    expect(await newLinks({ from: 'n3', to: 'n1' })).toBeGreaterThan(sessions / 2);
-    for (const id of ids)
-      for (let count = 0; count < sessions / 4; count += 1) await read(nodes.ports(id).readOnly);
-  });
-
-  test('no login fails while the cluster secret is changed', async () => {
-    const file = join(nodes.directory, 'cluster.secret');
-    const { errors } = await expectNoLoss('secret', async (load) => {
-      copyFileSync(file, `${file}.old`);
-      writeFileSync(file, 'a new secret\n');
-      await untilAll(({ oldSecretCheck }) => oldSecretCheck !== undefined, 'have both secrets');
+test('no write is lost or repeated when either end of the links is killed', async () => {
+  await lead('n1');
+  const { errors } = await expectNoLoss('kills', async (load) => {
+    for (const id of ['n2', 'n1']) {
+      await nodes.stop(id, 'SIGKILL');
       await load.progress(20);
-      rmSync(`${file}.old`);
-      await untilAll(({ oldSecretCheck }) => oldSecretCheck === undefined, 'have one secret');
-    });
-    expect(errors).toEqual(new Map());
+      nodes.start(id);
+      await untilAll(({ mysql }) => mysql.health === 'ok', 'are healthy');
+      await load.progress(50);
+    }
   });
+  expect([...errors.keys()].filter((error) => error.includes('Duplicate'))).toEqual([]);
+});
 
-  test('no write is lost or repeated when either end of the links is killed', async () => {
-    await lead('n1');
-    const { errors } = await expectNoLoss('kills', async (load) => {
-      for (const id of ['n2', 'n1']) {
-        await nodes.stop(id, 'SIGKILL');
-        await load.progress(20);
-        nodes.start(id);
-        await untilAll(({ mysql }) => mysql.health === 'ok', 'are healthy');
-        await load.progress(50);
-      }
-    });
-    expect([...errors.keys()].filter((error) => error.includes('Duplicate'))).toEqual([]);
-  });
+test('a node that is removed forwards no session, although it has idle links', async () => {
+  await lead('n1');
+  await read(nodes.ports('n2').readWrite);
+  await mustSucceed(['remove', 'n2', '--yes', '--admin', nodes.adminAddress('n1')]);
 
-  test('a node that is removed forwards no session, although it has idle links', async () => {
-    await lead('n1');
-    await read(nodes.ports('n2').readWrite);
-    await mustSucceed(['remove', 'n2', '--yes', '--admin', nodes.adminAddress('n1')]);
-
-    await expect(read(nodes.ports('n2').readWrite)).rejects.toThrow();
-    await read(nodes.ports('n3').readWrite);
-  });
-}
+  await expect(read(nodes.ports('n2').readWrite)).rejects.toThrow();
+  await read(nodes.ports('n3').readWrite);
+});
 
 async function read(port: number): Promise<void> {
   const login = { host: '127.0.0.1', port, user: 'app', password: 'secret' };

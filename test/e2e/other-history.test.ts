@@ -10,111 +10,83 @@ import { summarize } from '../../node/cluster/status/cluster-summary.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { dataPath } from '../../node/directory/layout.ts';
+import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { releases } from '../support/released-data.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
 import { runCommand } from '../support/run-command.ts';
 
 // n1 of a running cluster is founded again, as `adopt`, `restore` and `recover` do it. Each test
 // begins and ends with n1 stopped, and with n2 and n3 serving.
 
 let nodes: LoneNodes;
-let released: ReleasedProgram;
 let rows = 0;
 
-export function otherHistoryTests(basePort: number): void {
-  beforeAll(async () => {
-    released = new ReleasedProgram(releases['0.5.0'].commit);
-    nodes = await LoneNodes.prepared(basePort);
-    for (const id of ['n1', 'n2', 'n3']) nodes.start(id);
-    await run('CREATE DATABASE own; CREATE TABLE own.t (id INT PRIMARY KEY)');
-    const [first] = await settled(['n1', 'n2', 'n3']);
-    await nodes.stop('n1');
-    await foundAgain(first as NodeStatus);
-    await write();
+beforeAll(async () => {
+  nodes = await LoneNodes.prepared(basePortOf('other-history'));
+  for (const id of ['n1', 'n2', 'n3']) nodes.start(id);
+  await run('CREATE DATABASE own; CREATE TABLE own.t (id INT PRIMARY KEY)');
+  const [first] = await settled(['n1', 'n2', 'n3']);
+  await nodes.stop('n1');
+  await foundAgain(first as NodeStatus);
+  await write();
+});
+
+afterAll(async () => {
+  await nodes?.[Symbol.asyncDispose]();
+});
+
+test('an adoption is refused while the nodes of the cluster run', async () => {
+  nodes.empty('n1');
+  const adopt = ['adopt', strayCopy(), '--into', nodes.directoryOf('n1')];
+  const { output } = await runCommand(adopt);
+
+  expect(output.replaceAll(/\s+/g, ' ')).toContain('exists already, and runs on n2 and n3');
+});
+
+test('the stray node counts for nothing, serves nobody, and every node says so', async () => {
+  startStray();
+  for (const id of ['n1', 'n2', 'n3']) await problemSeenBy(id, 'does not belong');
+  expect((await summaryOf('n2')).failuresSurvived).toBe(0);
+  await write();
+
+  await nodes.stop('n3');
+  await problemSeenBy('n2', 'Neither side has a majority');
+  await eventually(
+    async () => !(await summaryOf('n2')).areWritesPossible || null,
+    'n2 has no majority',
+  );
+  expect(await nodes.status('n1')).toMatchObject({
+    proxy: { isGateOpen: false },
+    raft: { role: 'follower' },
   });
 
-  afterAll(async () => {
-    await nodes?.[Symbol.asyncDispose]();
-    released?.[Symbol.dispose]();
-  });
+  nodes.start('n3');
+  await expectAllWrites();
+});
 
-  test('an adoption is refused while the nodes of the cluster run', async () => {
-    nodes.empty('n1');
-    const adopt = ['adopt', strayCopy(), '--into', nodes.directoryOf('n1')];
-    const { output } = await runCommand(adopt);
+test('disaster recovery refuses to mix the two histories', async () => {
+  for (const id of ['n2', 'n3']) await nodes.stop(id);
 
-    expect(output.replaceAll(/\s+/g, ' ')).toContain('exists already, and runs on n2 and n3');
-  });
+  const { output } = await runCommand([
+    'recover',
+    nodes.directoryOf('n1'),
+    nodes.directoryOf('n2'),
+    '--plan',
+  ]);
 
-  test('a stray node of version 0.5.0 counts for nothing', async () => {
-    startStray(released.main);
-    for (const id of ['n2', 'n3']) await problemSeenBy(id, 'does not belong');
+  expect(output.replaceAll(/\s+/g, ' ')).toContain('hold different clusters');
+  for (const id of ['n2', 'n3']) nodes.start(id);
+});
 
-    await expectAllWrites();
-  });
+test('the stray node joins once its directory is empty', async () => {
+  nodes.empty('n1');
+  nodes.start('n1');
+  await write();
 
-  test('the stray node counts for nothing, serves nobody, and every node says so', async () => {
-    startStray();
-    for (const id of ['n1', 'n2', 'n3']) await problemSeenBy(id, 'does not belong');
-    expect((await summaryOf('n2')).failuresSurvived).toBe(0);
-    await write();
-
-    await nodes.stop('n3');
-    await problemSeenBy('n2', 'Neither side has a majority');
-    await eventually(
-      async () => !(await summaryOf('n2')).areWritesPossible || null,
-      'n2 has no majority',
-    );
-    expect(await nodes.status('n1')).toMatchObject({
-      proxy: { isGateOpen: false },
-      raft: { role: 'follower' },
-    });
-
-    nodes.start('n3');
-    await expectAllWrites();
-  });
-
-  test('the stray node keeps away from a cluster of version 0.5.0', async () => {
-    for (const id of ['n2', 'n3']) {
-      await nodes.stop(id);
-      nodes.start(id, released.main);
-    }
-    await write();
-    startStray();
-    await problemSeenBy('n1', 'does not belong');
-
-    await expectAllWrites();
-  });
-
-  test('disaster recovery refuses to mix the two histories', async () => {
-    for (const id of ['n2', 'n3']) await nodes.stop(id);
-
-    const { output } = await runCommand([
-      'recover',
-      nodes.directoryOf('n1'),
-      nodes.directoryOf('n2'),
-      '--plan',
-    ]);
-
-    expect(output.replaceAll(/\s+/g, ' ')).toContain('hold different clusters');
-    for (const id of ['n2', 'n3']) nodes.start(id);
-  });
-
-  test('the stray node joins once its directory is empty', async () => {
-    nodes.empty('n1');
-    nodes.start('n1');
-    await write();
-
-    await settled(['n1', 'n2', 'n3']);
-    expect((await summaryOf('n2')).problems.map(({ code }) => code)).not.toContain('other-history');
-    await eventually(
-      async () => (await summaryOf('n2')).failuresSurvived === 1 || null,
-      'n1 votes',
-    );
-  });
-}
+  await settled(['n1', 'n2', 'n3']);
+  expect((await summaryOf('n2')).problems.map(({ code }) => code)).not.toContain('other-history');
+  await eventually(async () => (await summaryOf('n2')).failuresSurvived === 1 || null, 'n1 votes');
+});
 
 const configOfStray = () => readNodeConfig(join(nodes.directoryOf('n1'), 'node.yaml'));
 const strayCopy = (): string => join(nodes.directory, 'stray');
@@ -135,11 +107,11 @@ async function foundAgain({ mysql }: NodeStatus): Promise<void> {
 }
 
 /** Starts n1 as it was founded, without what it has learned about the others. */
-function startStray(program?: string): void {
+function startStray(): void {
   const directory = nodes.directoryOf('n1');
   rmSync(directory, { recursive: true });
   cpSync(strayCopy(), directory, { recursive: true });
-  nodes.start('n1', program);
+  nodes.start('n1');
 }
 
 async function run(sql: string): Promise<void> {
