@@ -32,7 +32,6 @@ export const longTierFiles: readonly string[] = [
   'test/e2e/mysql-upgrade.test.ts',
   'test/e2e/oracle.test.ts',
   'test/e2e/slow-jobs.test.ts',
-  'test/e2e/upgrade.test.ts',
   'test/integration/bench.test.ts',
 ];
 
@@ -47,7 +46,6 @@ export const impatientFiles: readonly string[] = [
 const longest: readonly string[] = [
   'installed',
   'host-packages',
-  'upgrade',
   'mysql-upgrade',
   'released-upgrade',
   'released-data',
