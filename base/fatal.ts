@@ -22,6 +22,7 @@ export const FatalReason = {
   START_TIMEOUT: 23,
   SNAPSHOT_STUCK: 24,
   DATA_MISSING: 25,
+  NODE_TOO_OLD: 26,
 } as const;
 export type FatalReason = keyof typeof FatalReason;
 

@@ -20,8 +20,6 @@ export const logEvents = {
     'check-failed': 'A consistency check failed with an error, so the nodes were not compared.',
     'condemn-failed':
       'The node could not record on disk that its MySQL must be rebuilt. Check the disk.',
-    'format-not-raised':
-      'The node could not record the new format in its data directory. It keeps the old format, and retries.',
     'frame-refused': 'A peer sent a malformed Raft message, and the connection was closed.',
     'links-not-kept':
       'The node could not record on disk whether links without TLS are allowed. The rule still applies until the node restarts.',
@@ -275,8 +273,6 @@ export const logEvents = {
       'This primary stops although its successor is not verified. If the two turn out to differ, both keep their data until you choose.',
     'stop-without-successor':
       'No replica became ready within `drain.successorWaitMs`, and this primary stops anyway. Writes pause until a replica has caught up.',
-    'syncs-left-on':
-      'The primary could not stop syncing each commit at the end of an upgrade. Commits are slower until the next switchover.',
     'tail-shut':
       'The primary is no longer the leader, and stopped adding transactions to the Raft log. The outcome of the `unacked` transactions is not known yet.',
     'time-zones-missing':

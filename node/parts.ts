@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { directoryFormats } from '../base/new-formats.ts';
 import { PausableFeed } from '../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
 import type { ConsumerLogins } from '../mysql-bridge/consumers/consumer-logins.ts';
@@ -120,7 +119,7 @@ export class NodeParts {
     const keys = { secrets: certificates, identity: serverIdentity?.pem ?? null, addressKey };
     const sessions = config.mysql.warmReplicas ? world.createWarmingSessions?.() : undefined;
     this.server = world.createServer({
-      ...serverOptions(config, { ...keys, installation, clock, logger, formats: storage.formats }),
+      ...serverOptions(config, { ...keys, installation, clock, logger }),
       earlySessions: sessions,
     });
     this.proxy = this.#buildProxy({ serverTrust: serverIdentity?.trust ?? null, addressKey });
@@ -356,7 +355,6 @@ export class NodeParts {
       installation,
       account: this.#account,
       gate: this.#gate,
-      formats: storage.formats.since(directoryFormats.withJournal),
       world,
       logger,
       checks: shell.checks,
@@ -431,7 +429,6 @@ export class NodeParts {
       replay: this.#replay.decider,
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
-      formats: storage.formats,
       takeSnapshot: () => snapshots.manager.request(),
       suspects: () => this.#statements.suspects(),
       applyStatementRequest: (event) => this.#statements.take(event),
@@ -445,7 +442,6 @@ export class NodeParts {
         isGateOpen: this.#gate.isOpen && storage.raft.status.leaderId !== null,
       }),
       config: shell.config,
-      format: storage.formats.status,
       raft: storage.raft,
       ledger: storage.ledger,
       bridge: this.bridge,

@@ -33,6 +33,7 @@ import { ClusterMonitor } from './cluster/timeline/monitor.ts';
 import type { EventTimeline } from './cluster/timeline/timeline.ts';
 import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import { directoryFormats } from '../base/new-formats.ts';
 import { dataPath } from './directory/layout.ts';
 import { adminAccess } from './identity/admin-access.ts';
 import { type Certificates, OwnCertificates } from './identity/own-certificates.ts';
@@ -96,8 +97,7 @@ export interface ControlPlane {
 }
 
 /** The fields of the status that every kind of node fills in the same way. */
-export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'> &
-  Required<Pick<NodeStatus, 'problems'>>;
+export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'>;
 
 /**
  * The parts that every kind of node has: settings, certificates, passwords, the client ports and
@@ -262,7 +262,6 @@ export class NodeShell {
     const peers = new Peers(options);
     const operations = new Operations({ ...options, onRestart: this.#options.onRestart }, peers);
     const watch = new ClusterWatch({ peers, checks: this.checks, clock, logger });
-    watch.subscribe((cluster) => void local.formats?.follow(cluster));
     return { local, access, link, peers, operations, watch };
   }
 
@@ -366,6 +365,7 @@ export class NodeShell {
 
   status(proxy: NodeProxy, { isGateOpen }: { readonly isGateOpen: boolean }): ShellStatus {
     const { config, self } = this;
+    const { newest } = directoryFormats;
     const pendingStop = this.successorWait.status;
     const { secretCheck, oldSecretCheck } = this.certificates.secretStatus;
     return {
@@ -387,6 +387,7 @@ export class NodeShell {
         ...shellProblems(this.checks.faults, this.#options.world.isOutOfDescriptors?.()),
         ...(this.audit?.faults ?? []).map((text) => ({ code: 'audit-log' as const, text })),
       ],
+      format: { current: newest, newest, mayBeNewCluster: false },
       secretCheck,
       ...(oldSecretCheck !== undefined && { oldSecretCheck }),
       backups: this.#backups.status(),

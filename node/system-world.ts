@@ -37,7 +37,6 @@ import { environment } from './config/environment.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
-import { formatOf, raiseFormat } from './directory/data-directory.ts';
 import { openFlagFile } from './directory/flag-file.ts';
 import { dataPath } from './directory/layout.ts';
 import { recordLogWrite } from './heap-growth.ts';
@@ -67,7 +66,6 @@ export function systemWorld(clock: Clock): World {
     openSyncProbe: (directories) => new FileSyncProbe(directories, clock),
     findHalfOpenCallers,
     dialPort,
-    directoryFormat: { read: formatOf, raise: raiseFormat },
     freeBytes: freeBytesOf,
     diskUse: async (directory) => ({
       freeBytes: await leastFreeBytes(directory),

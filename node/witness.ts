@@ -61,8 +61,7 @@ class Witness {
       status: () => this.#status(),
       reason: `${config.node} is a witness, and no other node leads`,
     });
-    const { formats, hasLeft } = consensus;
-    this.#control = shell.createControlPlane({ ...local, formats }, hasLeft);
+    this.#control = shell.createControlPlane(local, consensus.hasLeft);
     this.#routes = lifetime.own(
       new PortRoutes({
         shell,
@@ -120,7 +119,6 @@ class Witness {
     return {
       ...common,
       ...linkStatus(this.#consensus.transport),
-      format: this.#consensus.formats.status,
       raft: withAddresses(raft, this.#shell.config.members),
       disk: facts.disk,
       mysql: {

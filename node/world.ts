@@ -102,11 +102,6 @@ export interface World {
   /** See `deriveSecretCheck`: slow on purpose. */
   secretCheck(secret: string, clusterId: string): Promise<string>;
   exists(path: string): boolean;
-  /** The format of a data directory. Without this, the newest formats are always on. */
-  readonly directoryFormat?: {
-    read(dataDirectory: string): number;
-    raise(dataDirectory: string, format: number): Promise<void>;
-  };
   freeBytes(directory: string): Promise<number>;
   /** Measures the node's disk usage and the free space. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;

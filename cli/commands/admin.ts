@@ -94,7 +94,6 @@ async function runStatus(
   const { terminal, clock } = shell;
   const cluster = await (options.json ? fetchClusterWithValues : fetchCluster)(options.admin);
   const style = { colours: terminal.hasColours, nowMs: clock.wallMs() };
-  // The summary is computed here, because a node of version 0.1.0a sends none.
   const summary = summarize(cluster, style.nowMs);
   if (options.json) terminal.line(JSON.stringify({ ...cluster, summary }, null, 2));
   else {

@@ -94,7 +94,7 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   withAdminOptions(
     program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
   )
-    .option('--finish', 'switch all nodes to the formats of this version; there is no way back')
+    .option('--finish', 'confirm that all nodes run the same version of binraft')
     .option('--plan', 'show the order in which to upgrade MySQL; nothing is changed')
     .action(async (options: UpgradeArguments, command: Command) => {
       if (options.finish === options.plan) command.error('error: give either --finish or --plan');

@@ -21,7 +21,7 @@ interface ConsumerId {
   readonly id: number;
 }
 
-/** A witness has no consumers. Version 0.2.0 does not list them. */
+/** A witness has no consumers. */
 type ReachedNode = MemberSessions & {
   readonly kind: 'reached';
   readonly report: { readonly consumers?: readonly ListedConsumer[] };

@@ -13,7 +13,7 @@ const headers = ['id', 'account', 'client', 'in a switchover'];
 /** Work that has run this long is worth naming, because a switchover waits for it. */
 const longMs = 1000;
 
-/** Version 0.3.0 does not send `blockers`. */
+/** A node without MySQL has no `blockers`. */
 type Report = SessionList & { readonly blockers?: readonly Blocker[] };
 
 /** `binraft transfer --dry-run`: what a switchover would do to the sessions on the primary. */
@@ -61,13 +61,11 @@ function fateOf({ isKilled, isSpared, what }: Blocker): string {
 }
 
 function remarksOn({ busyMs, endsBecause }: ListedSession): string[] {
-  // Version 0.1.0 does not send `endsBecause`.
-  const reason = endsBecause ?? 'the primary runs an earlier version';
   const runningMs = busyMs ?? 0;
   return [
     ...(runningMs < longMs
       ? []
       : [`must first finish work that began ${fineSpanText(runningMs)} ago`]),
-    ...(endsBecause === null ? [] : [`ends, because ${reason}`]),
+    ...(endsBecause === null ? [] : [`ends, because ${endsBecause}`]),
   ];
 }

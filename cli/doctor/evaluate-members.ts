@@ -25,11 +25,9 @@ export interface MemberSelfReport {
   readonly programVersion: string;
   /** Null if the member has no server yet. */
   readonly mysqlVersion: string | null;
-  /**
-   * The results of connecting from the member to this host; null for version 0.1.0a.
-   */
+  /** The results of connecting from the member to this host; null if it did not try. */
   readonly here: readonly PortAnswer[] | null;
-  /** How far its wall clock is ahead of this host's; null for version 0.1.0. */
+  /** How far its wall clock is ahead of this host's; null if it did not say. */
   readonly clockAheadMs: number | null;
 }
 
@@ -161,7 +159,7 @@ export function evaluateAccounts(
   nodes: readonly Pick<NodeStatus, 'problems'>[],
 ): readonly Finding[] {
   return nodes
-    .flatMap(({ problems = [] }) => problems.filter(({ code }) => code === 'account-hosts'))
+    .flatMap(({ problems }) => problems.filter(({ code }) => code === 'account-hosts'))
     .map(({ text }) => ({
       check: 'accounts',
       verdict: 'warning',
@@ -174,7 +172,7 @@ export function evaluateAccounts(
 export function evaluateAuditLogs(
   nodes: readonly Pick<NodeStatus, 'node' | 'problems'>[],
 ): readonly Finding[] {
-  return nodes.flatMap(({ node, problems = [] }) =>
+  return nodes.flatMap(({ node, problems }) =>
     problems
       .filter(({ code }) => code === 'audit-log')
       .map(({ text }) => ({

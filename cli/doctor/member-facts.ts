@@ -75,7 +75,6 @@ async function readReport(
   const { self, access, clock } = options;
   try {
     const { version, mysql } = await ask<NodeStatus>(member, '/status', access);
-    // A release without this route answers with 404.
     const reach = await ask<ReachReport>(member, '/reach', access).catch(() => null);
     return {
       programVersion: version,

@@ -32,11 +32,10 @@ export const settingsMessage = z.object({
   programVersion: z.string(),
   mysqlVersion: z.string().nullable(),
   clockMs: z.number(),
-  /** Version 0.1.0b does not send it, and lets the joining host choose the greeting. */
-  challenge: z.string().optional(),
-  /** The sizes that `init` would choose on the inviting host. Version 0.2.0 does not send them. */
-  sizes: nodeSizesSchema.optional(),
-  /** Absent while the cluster has no primary. Version 0.3.0 does not send them. */
+  challenge: z.string(),
+  /** The sizes that `init` would choose on the inviting host. */
+  sizes: nodeSizesSchema,
+  /** Absent while the cluster has no primary. */
   dataSources: dataSourcesSchema.optional(),
 });
 /** `files` maps the allowed file names to base64 content. It is null if a port did not greet. */

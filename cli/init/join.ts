@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, type TLSSocket } from 'node:tls';
@@ -164,7 +163,6 @@ async function settingsOfThisHost(
   const listenHost = listenHostOf(found.member.host, found.addresses, own);
   const lacksStaging = there.snapshots.directory !== null && !existsSync(there.snapshots.directory);
   const settings = joinedSettings(welcome.settings, { node: id, listenHost, lacksStaging });
-  if (welcome.sizes === undefined) return settings;
   const capacity = readCapacity(configOf(settings, configFile).dataDirectory);
   const { diskBytes } = capacity;
   return resizedSettings(settings, { there: welcome.sizes, here: sizesFor(capacity), diskBytes });
@@ -213,9 +211,8 @@ async function checkDataSources(
 async function claim(
   line: MessageLine,
   config: NodeConfig,
-  { challenge }: Welcome,
+  { challenge: greeting }: Welcome,
 ): Promise<FilesMessage> {
-  const greeting = challenge ?? randomUUID();
   const ports = peerPorts(ownMember(config));
   await using _greeter = await PortGreeter.open({ host: config.listen.host, ports }, greeting);
   line.send({ node: config.node, greeting });

@@ -2,7 +2,6 @@ import { summarize } from '../../node/cluster/status/cluster-summary.ts';
 import { ClusterView } from '../../node/cluster/status/cluster-view.ts';
 import type { ClusterStatus } from '../../node/cluster/status/node-status.ts';
 import { withoutMember } from '../../node/cluster/status/without-member.ts';
-import { versionRefusal } from '../../node/cluster/zones/zone-plan.ts';
 import { isWithoutState, type Member } from '../../raft/core/membership.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';
 import {
@@ -66,8 +65,6 @@ function findServer(
   const view = new ClusterView(cluster);
   const { leader, membership } = view;
   if (leader === null) throw failed('no node leads, so the votes cannot be changed');
-  const refusal = versionRefusal(view);
-  if (refusal !== null) throw failed(refusal);
   const member = membership.incoming.find(({ id }) => id === node);
   const names = membership.incoming.map(({ id }) => id).join(', ');
   if (member === undefined) throw failed(`${node} is not a member; the members are ${names}`);

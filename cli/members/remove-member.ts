@@ -2,7 +2,7 @@ import type { MemberRequest } from '../../node/cluster/member-change.ts';
 import { type ClusterSummary, summarize } from '../../node/cluster/status/cluster-summary.ts';
 import { ClusterView } from '../../node/cluster/status/cluster-view.ts';
 import { drainRefusal } from '../../node/cluster/status/drain-refusal.ts';
-import { type ClusterStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
+import { type ClusterStatus } from '../../node/cluster/status/node-status.ts';
 import { hasLastServer, withoutMember } from '../../node/cluster/status/without-member.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';
 import {
@@ -109,16 +109,12 @@ export function warningOf(
 
 function needsDrain(cluster: ClusterStatus, node: string): boolean {
   const status = new ClusterView(cluster).statusOf(node);
-  return isUpToDate(cluster) && status?.drain === 'none' && drainRefusal(cluster, node) === null;
+  return status?.drain === 'none' && drainRefusal(cluster, node) === null;
 }
 
 function removalOf(cluster: ClusterStatus, node: string): MemberRequest {
   const { leader } = new ClusterView(cluster);
-  if (leader === null || !isUpToDate(cluster)) return { kind: 'remove', node };
+  if (leader === null) return { kind: 'remove', node };
   return { kind: 'remove', node, ifMembershipIndex: leader.raft.membershipIndex };
 }
 
-/** Version 0.1.0 reports no `drain`. It rejects a drain, and a removal with a condition. */
-function isUpToDate(cluster: ClusterStatus): boolean {
-  return reachedOf(cluster).every(({ drain }) => drain !== undefined);
-}

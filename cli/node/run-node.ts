@@ -56,6 +56,7 @@ import { reportWhenReady } from '../up/ready-notice.ts';
 import { abandonThreadsAtExit } from './forced-exit.ts';
 import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts';
 import { Parent } from './parent.ts';
+import { checkPeerVersions } from './peer-versions.ts';
 import { createLogger } from './pino-logger.ts';
 import {
   type RequestedEnd,
@@ -226,6 +227,7 @@ async function runOnce(options: RunNodeOptions, context: ProcessContext): Promis
   using directory = new DataDirectoryWatch(config.dataDirectory);
   try {
     checkFiles(options, context.logger);
+    await checkPeerVersions(config, options.clock);
     await claimDirectory(config, context.logger);
     await checkPortsFree(config.listen.host, portsOf(config));
     await context.timelineFile.open();

@@ -42,7 +42,7 @@ function redactField(value: unknown, field: string): unknown {
   }
   if (value === null || typeof value === 'boolean') return value;
   if (privateField.test(field) && !pathField.test(field)) return removed;
-  // Up to version 0.3.0, every line of MySQL's error log was copied into this field.
+  // Logs that version 0.3.0 or earlier wrote have every line of MySQL's error log in this field.
   if (field === 'line' && !isServersOwnLine(String(value))) return removed;
   return typeof value === 'string' ? redactText(value) : value;
 }

@@ -9,7 +9,6 @@ import {
   type NodeStatus,
   reachedOf,
 } from '../../node/cluster/status/node-status.ts';
-import { releaseOf } from '../../node/cluster/status/release.ts';
 import { activityText, NodeProgress } from '../../node/cluster/status/server-progress.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -67,8 +66,6 @@ export async function rollingRestart(options: RestartOptions): Promise<void> {
 }
 
 function startFault(cluster: ClusterStatus, { isForced, clock }: RestartOptions): string | null {
-  const old = reachedOf(cluster).find(({ version }) => version === '0.1.0');
-  if (old !== undefined) return `${old.node} runs version ${releaseOf(old)}`;
   const unhealthy = whyUnhealthy(cluster, clock);
   if (unhealthy !== null) return unhealthy;
   return isForced || summarize(cluster, clock.wallMs()).failuresSurvived > 0

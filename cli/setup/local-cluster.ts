@@ -1,6 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import type { Clock } from '../../base/clock.ts';
@@ -9,12 +9,10 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
 import { usableMemoryBytes } from '../../base/memory-limit.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import { poll } from '../../base/poll.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import type { ClusterSecrets } from '../../node/config/secret-files.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import { formatOf, isClaimed } from '../../node/directory/data-directory.ts';
 import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { mayChange } from '../../node/identity/secret-change.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
@@ -303,14 +301,6 @@ function writeError(directory: string, cause: unknown): FatalError {
   return new FatalError(reason, message, { cause });
 }
 
-/**
- * Whether a downgrade to version 0.1.0 is still possible, which refuses unknown fields.
- */
-function mayDowngrade({ configPath }: LocalNode): boolean {
-  const directory = dirname(configPath);
-  return isClaimed(directory) && formatOf(directory) === directoryFormats.first;
-}
-
 function nodeConfig(
   options: LocalClusterOptions,
   clusterId: string,
@@ -337,7 +327,7 @@ function nodeConfig(
       readWritePort: ports.readWrite,
       readOnlyPort: ports.readOnly,
       binlogPort: ports.binlog,
-      ...(!mayDowngrade(self) && { grpcPort: ports.grpc }),
+      grpcPort: ports.grpc,
     },
     mysql: { mysqld: options.mysqld, port: ports.mysql, adminPort: ports.mysqlAdmin },
     accounts: {

@@ -7,7 +7,6 @@ import {
   reachedOf,
 } from '../../node/cluster/status/node-status.ts';
 import { defaultPriority } from '../../node/cluster/status/rank.ts';
-import { releaseOf } from '../../node/cluster/status/release.ts';
 import { type Cell, renderTable } from '../text/table.ts';
 
 interface Column {
@@ -36,7 +35,7 @@ const columns: readonly Column[] = [
     dropRank: 4,
     cell: ({ mysql, clockMs }, nowMs) => fineSpanText((clockMs ?? nowMs) - Date.parse(mysql.since)),
   },
-  { header: 'version', dropRank: 1, cell: releaseOf },
+  { header: 'version', dropRank: 1, cell: ({ version }) => version },
   {
     header: 'lag',
     dropRank: 0,
@@ -53,8 +52,8 @@ const columns: readonly Column[] = [
   {
     header: 'priority',
     dropRank: 1,
-    cell: ({ priority = defaultPriority }) => String(priority),
-    isInUse: ({ priority = defaultPriority }) => priority !== defaultPriority,
+    cell: ({ priority }) => String(priority),
+    isInUse: ({ priority }) => priority !== defaultPriority,
   },
   {
     header: 'warm',
@@ -102,7 +101,7 @@ function withKnownLag(cluster: ClusterStatus): readonly MemberStatus[] {
   });
 }
 
-function healthCell({ mysql: { health }, drain = 'none' }: NodeStatus): Cell {
+function healthCell({ mysql: { health }, drain }: NodeStatus): Cell {
   const text = health === 'ok' && drain !== 'none' ? drain : health;
   return { text, style: text === 'ok' ? 'green' : 'yellow' };
 }

@@ -19,7 +19,7 @@ function sessionLines({ moved, ended, moving, uncountedNodes }: MovedSessions): 
     lines.push('The logs of the nodes name each ended session under session-not-moved.');
   for (const node of uncountedNodes)
     lines.push(
-      `The clients of ${node} are not counted: it does not answer, or runs an earlier version.`,
+      `The clients of ${node} are not counted, because it does not answer.`,
     );
   return lines;
 }

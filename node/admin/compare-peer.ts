@@ -69,10 +69,6 @@ export function comparedPeer(
         const message = `${peer.id} does not answer: ${messageOf(reason)}`;
         throw new CompareError('unreachable', message, { cause });
       }
-      // Version 0.1.0a has no routes for comparisons.
-      if (answer.status === 404) {
-        throw new CompareError('unreachable', `${peer.id} runs an older version`);
-      }
       if (!answer.isOk) {
         const message = `${peer.id} answered with HTTP status ${answer.status}`;
         throw new CompareError('unreachable', message);

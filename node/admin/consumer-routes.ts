@@ -68,12 +68,9 @@ export async function requestAccess(
 ): Promise<AccessReport> {
   const signal = AbortSignal.timeout(timeoutMs);
   const request = { path: '/access', body: { identities }, isRepeatable: true, signal };
-  const { isOk, status, body } = await requestPeer(peer, request, access);
+  const { isOk, body } = await requestPeer(peer, request, access);
   if (isOk) return body as AccessReport;
-  // Version 0.2.0 and earlier have no such route.
-  const why =
-    status === 404 ? 'runs an older binraft; upgrade it' : 'does not serve as the primary';
-  throw new Error(`${peer.id} ${why}`);
+  throw new Error(`${peer.id} does not serve as the primary`);
 }
 
 /** `POST /sessions/end`: ends a consumer on any node. */

@@ -207,7 +207,7 @@ function packFrom({ files }: SnapshotManifest, first: number): readonly number[]
   return sizes;
 }
 
-/** The files that arrived whole, by their number. Version 0.1.0 sends only the first. */
+/** The files that arrived whole, by their number. */
 function unpacked(bytes: Uint8Array, first: number, sizes: readonly number[]): Pack {
   const files: Pack = new Map();
   let end = 0;

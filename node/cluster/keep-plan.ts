@@ -29,8 +29,7 @@ export function keepPlan(cluster: ClusterStatus, id: string): KeepPlan {
 }
 
 function obstacleOf({ mysql }: NodeStatus, servers: readonly NodeStatus[]): string | null {
-  if (mysql.role === 'rebuilding')
-    return 'it is marked for rebuild; if it runs version 0.3.0 or earlier, upgrade it first';
+  if (mysql.role === 'rebuilding') return 'it is marked for rebuild';
   if (mysql.standstill)
     return 'it cannot apply the log; get it past that with `binraft replay` first';
   if (mysql.repair?.damage) return mysql.repair.damage;

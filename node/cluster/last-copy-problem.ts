@@ -16,7 +16,7 @@ interface MarkedNode extends MarkedStatus {
 export function lastCopyProblem(view: ClusterView): Problem[] {
   if (view.reached.some(hasUsableData)) return [];
   const damaged = view.reached.filter(({ problems }) =>
-    problems?.some(({ code }) => code === 'log-damaged'),
+    problems.some(({ code }) => code === 'log-damaged'),
   );
   const [first] = damaged;
   if (first !== undefined && damaged.length === view.reached.length)

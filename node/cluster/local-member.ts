@@ -4,7 +4,6 @@ import type { SnapshotRequestResult } from '../../mysql-bridge/storage/snapshot/
 import type { SessionList } from '../../proxy/index.ts';
 import type { RequireTlsReport } from '../../raft/index.ts';
 import type { NodeDrain } from './drain.ts';
-import type { FormatSwitch } from './format-switch.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { MovedSessions } from './moved-sessions.ts';
 import type { LatencyReport } from './status/latency-report.ts';
@@ -24,7 +23,7 @@ export interface TransferReport {
    * Set after `handed-over`: whether `to` accepts writes. If not, `reason` says what is pending.
    */
   readonly isServing?: boolean;
-  /** Set if `isServing`, unless the former leader runs version 0.2.0 or earlier. */
+  /** Set if `isServing`. */
   readonly sessions?: MovedSessions;
 }
 
@@ -82,8 +81,6 @@ export interface LocalMember {
   changeMembers(request: MemberRequest): Promise<MemberReport>;
   /** Makes all members that this node knows refuse links without TLS. Never rejects. */
   requireTls(): Promise<RequireTlsReport>;
-  /** Whether this node uses the formats of its release. Absent in degraded mode. */
-  readonly formats?: FormatSwitch;
   /** Starts a snapshot of this node's MySQL. */
   takeSnapshot(): SnapshotRequestResult;
   /** The statements that ran when servers died, including a death that has only just happened. */

@@ -74,7 +74,6 @@ export function memberRequestOf(body: unknown): MemberRequest | null {
   };
 }
 
-/** Options that are not in use are left out, because version 0.1.0 rejects unknown ones. */
 export function bodyOfRequest(request: MemberRequest): object {
   const { kind, node, address, isReplica, ifMembershipIndex } = request;
   return {

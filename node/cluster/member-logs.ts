@@ -11,7 +11,6 @@ const timeoutMs = scaledDeadline(3000);
 
 export type EntryLender = Pick<LogRepairer, 'lend'>;
 
-/** Version 0.3.0 and earlier reject the request, so it stays unknown what they have. */
 export function logOfMember(member: AdminPeer, link: ClusterLink): PeerLog {
   return async (index) => {
     const reply = await link.send(member, { kind: 'log-entry', index }, { timeoutMs });

@@ -2,7 +2,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import type { RequireTlsReport } from '../../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
 import type { DrainReport, DrainRequest } from './drain.ts';
-import { type FinishReport, finishUpgrade } from './finish-upgrade.ts';
+import { confirmUpgrade, type FinishReport } from './finish-upgrade.ts';
 import type {
   KeepReport,
   RestartReport,
@@ -189,11 +189,7 @@ export class Operations {
   }
 
   async finishUpgrade(): Promise<FinishReport> {
-    const { self, local, clock } = this.#options;
-    const { formats } = local;
-    if (formats === undefined) return { outcome: 'refused', reason: `${self} cannot run now` };
-    const requireTls = (): Promise<RequireTlsReport> => this.requireTls({ isForwarded: false });
-    return await finishUpgrade({ formats, peers: this.#peers, requireTls, clock });
+    return confirmUpgrade(await this.#peers.status());
   }
 
   /**

@@ -7,7 +7,7 @@ import { isDisputing } from '../../mysql-bridge/consistency/repair/core/verdict.
 import { isServerUp } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import { canGiveData } from '../../mysql-bridge/storage/snapshot/core/data-versions.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
-import type { ClusterStatus, MySqlStatus, NodeStatus } from './status/node-status.ts';
+import type { ClusterStatus, NodeStatus } from './status/node-status.ts';
 import { ranksIn } from './status/rank.ts';
 import { canTakeOver, isHealthyStandby, serverHealthOf } from './status/server-health.ts';
 
@@ -24,15 +24,13 @@ export function otherServers(
     if (member?.kind !== 'reached') return { id, server: null };
     const { status } = member;
     const { mysql, verification } = status;
-    // Version 0.1.0a reports neither field, and rebuilds without asking.
-    const { rebuild, standstill = null }: Partial<MySqlStatus> = mysql;
     const health = { ...serverHealthOf(status), isVoter: kind === 'voter' };
     const server: PeerServer = {
       isUp: isServerUp(mysql.role),
       isPrimary: mysql.role === 'primary',
-      rebuild: rebuild ?? (mysql.role === 'rebuilding' ? 'under-way' : 'none'),
+      rebuild: mysql.rebuild,
       appliedIndex: mysql.appliedIndex,
-      replicationStop: standstill,
+      replicationStop: mysql.standstill,
       isCompatible: canGiveData(mysql.version, ownVersion),
       data: health.data,
       mayBeDamaged: mysql.isSuspect === true,

@@ -18,6 +18,7 @@ import {
   reachedOf,
   type UnreachableMember,
 } from './status/node-status.ts';
+import { versionFault } from './status/release.ts';
 import type { ClusterSessions } from './status/session-report.ts';
 import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
 
@@ -82,11 +83,9 @@ export class Peers {
 
   /** Fetches the status of a member for a node that cannot reach that member itself. */
   async relayStatus(id: string): Promise<NodeAnswers['relay-status']> {
-    const { link, members } = this.#options;
-    const peer = members.find((member) => member.id === id);
-    const reply =
-      peer && (await link.send(peer, { kind: 'status' }, { timeoutMs: relayTimeoutMs }));
-    return { status: reply?.kind === 'answered' ? reply.answer : null };
+    const peer = this.#options.members.find((member) => member.id === id);
+    const answer = peer && (await this.#query(peer, 'status', relayTimeoutMs));
+    return { status: answer?.kind === 'reached' ? answer.report : null };
   }
 
   async latency(): Promise<ClusterLatency> {
@@ -117,9 +116,7 @@ export class Peers {
     }
   }
 
-  /**
-   * The suspect statements that a member knows. None if it does not answer, or runs version 0.1.0.
-   */
+  /** The suspect statements that a member knows; none if it does not answer. */
   async suspectsOf(id: string): Promise<readonly SuspectStatement[]> {
     const { link, members } = this.#options;
     const peer = members.find((member) => member.id === id);
@@ -179,6 +176,7 @@ export class Peers {
     const request = { kind: 'relay-status', node: member.id } as const;
     const reply = await link.send(peer, request, { timeoutMs: queryTimeoutMs });
     if (reply.kind !== 'answered' || reply.answer.status === null) return member;
+    if (versionFault(reply.answer.status) !== null) return member;
     const relay = { by: peer.id, direct: member };
     return { ...this.#reached(member.id, reply.answer.status, sentMs), relay };
   }
@@ -206,10 +204,11 @@ export class Peers {
   ): Promise<MemberAnswer<Kind>> {
     const { id } = peer;
     const reply = await this.#options.link.send(peer, { kind }, { timeoutMs });
-    if (reply.kind === 'answered')
-      return { kind: 'reached', id, report: reply.answer as NodeAnswers[Kind] };
     const address = addressText(peer.host, peer.adminPort);
-    return { kind: 'unreachable', id, address, reason: reply.reason };
+    if (reply.kind !== 'answered') return { kind: 'unreachable', id, address, reason: reply.reason };
+    const fault = kind === 'status' ? versionFault(reply.answer as NodeStatus) : null;
+    if (fault !== null) return { kind: 'unreachable', id, address, reason: `${fault}; upgrade it` };
+    return { kind: 'reached', id, report: reply.answer as NodeAnswers[Kind] };
   }
 
   /** Adds to an unreachable member when it last answered, where its files are and why it exited. */

@@ -7,7 +7,6 @@ import {
   reachedOf,
   withoutRelays,
 } from './status/node-status.ts';
-import { defaultPriority } from './status/rank.ts';
 import { isFitForLongReads, serverHealthOf } from './status/server-health.ts';
 
 // Chooses the replicas that can do a long read in place of the primary.
@@ -48,7 +47,7 @@ export async function findReadReplicas(search: ReadReplicaSearch): Promise<reado
 function healthyReplicas(cluster: ClusterStatus | null): readonly NodeStatus[] {
   const all = cluster === null ? [] : reachedOf(withoutRelays(cluster));
   const disputed = all.flatMap(({ verification }) => verification?.disputes ?? []);
-  const priorityOf = ({ node, raft, priority = defaultPriority }: NodeStatus): number =>
+  const priorityOf = ({ node, raft, priority }: NodeStatus): number =>
     raft.membership.incoming.some(({ id, kind }) => id === node && kind === 'learner')
       ? -1
       : priority;

@@ -11,7 +11,7 @@ import { chooseSuccessor } from './status/successor.ts';
 
 /** How long a command, or a return to a higher priority, waits for its target to be warm. */
 export const warmUpMs = 120_000;
-/** The same within one request. Callers and nodes up to version 0.5.0 wait only a minute for it. */
+/** The same within one request. Callers may wait only a minute for it. */
 export const requestWarmUpMs = 20_000;
 
 export interface WarmUpOptions {

@@ -17,7 +17,6 @@ export const environment: {
   zone: process.env['BINRAFT_ZONE'] || undefined,
   mysqld: process.env['BINRAFT_MYSQLD'],
   noColor: process.env['NO_COLOR'] !== undefined,
-  // It is not a field of node.yaml, which pods of version 0.5.0 share during an upgrade.
   primaryService: process.env['BINRAFT_PRIMARY_SERVICE'] || undefined,
   kubernetes: {
     host: process.env['KUBERNETES_SERVICE_HOST'] || 'kubernetes.default.svc',

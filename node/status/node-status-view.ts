@@ -17,7 +17,6 @@ import { type DatabaseMove, moveFault } from '../cluster/status/move-status.ts';
 import type {
   CheckStatus,
   DiskStatus,
-  FormatStatus,
   MySqlStatus,
   NodeStatus,
   PeerRefusal,
@@ -63,7 +62,6 @@ export interface StatusFacts {
   readonly movedPeers?: NodeStatus['movedPeers'];
   /** Whether links between nodes must use TLS. */
   readonly isTlsRequired: boolean;
-  readonly format: FormatStatus;
   readonly writes: WritesSeen;
   readonly secretProblem: string | null;
   readonly certificate: Validity | null;
@@ -103,7 +101,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
       facts.nowMs,
     ).concat(
       // Every query fails while the server hangs, which is a problem of its own.
-      (facts.common.problems ?? []).filter(
+      facts.common.problems.filter(
         ({ code }) => code !== 'housekeeping' || facts.bridge.condition.fault?.kind !== 'no-answer',
       ),
       accountProblems({
@@ -120,7 +118,6 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     refusals: facts.refusals,
     ...(facts.movedPeers && { movedPeers: facts.movedPeers }),
     isTlsRequired: facts.isTlsRequired,
-    format: facts.format,
     sharedOptions: sharedOptions(config.mysql.options),
     recordedOptions: recordedOptions(config.mysql.options),
     ...(facts.certificate && { certificateExpiresMs: facts.certificate.untilMs }),
@@ -262,7 +259,7 @@ export function canServe(
 /**
  * `starting` is a state that ends by itself. A removed node is `down` instead, because it never
  * learns the commit index that its MySQL needs to start. A replica is `starting` until it knows its
- * lag, because nodes up to version 0.5.0 would take that for 0, and send it readers.
+ * lag, because it can get no readers before then.
  */
 export function healthOf(
   {

@@ -1,6 +1,5 @@
 import type { CheckReporting } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { NewFormats } from '../../base/new-formats.ts';
 import type { RepairRecords } from '../../mysql-bridge/consistency/repair/repair-records.ts';
 import { cutBinlog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
 import {
@@ -41,7 +40,6 @@ export interface BridgeWiring extends CheckReporting {
   readonly installation: MySqlInstallation;
   readonly account: InternalAccount;
   readonly gate: ClientGate;
-  readonly formats: NewFormats;
   readonly world: Pick<
     World,
     | 'clock'
@@ -99,7 +97,6 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
     ledger,
     backlog: wiring.backlog,
     gate: wiring.gate,
-    formats: wiring.formats,
     clock,
     logger,
     connectAdmin: () =>
@@ -108,7 +105,6 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
         account,
         version: wiring.installation.version,
         extraOptions: wiring.extraOptions ?? {},
-        formats: wiring.formats,
         ...('progress' in server && { progress: () => server.progress ?? null }),
         clock,
         openSession,

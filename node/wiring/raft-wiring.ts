@@ -3,7 +3,6 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import type { StateFile } from '../../base/state-file.ts';
 import type { PeerLogs } from '../../log-store/peer-logs.ts';
 import type { ReadMeter } from '../../mysql-bridge/server/disk/read-meter.ts';
@@ -26,7 +25,6 @@ import type { RaftObserver } from '../../raft/raft-observer.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { LinkSecurity } from '../../raft/tcp/link-security.ts';
 import type { ClusterLink } from '../cluster/cluster-link.ts';
-import type { FormatSwitch } from '../cluster/format-switch.ts';
 import { logOfMember } from '../cluster/member-logs.ts';
 import { withoutOutsiders } from '../cluster/outsiders.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
@@ -45,7 +43,6 @@ import { PlainLinks } from '../identity/plain-links.ts';
 import type { Lifetime } from '../lifetime.ts';
 import { type MemberBook, usualMember } from '../member-book.ts';
 import type { NodeLogStore, NodeRaft, NodeTransport, World } from '../world.ts';
-import { buildFormats } from './format-wiring.ts';
 
 /**
  * How long a new node listens before it bootstraps a cluster. Peers dial at least once a second.
@@ -82,8 +79,6 @@ export interface Consensus {
   readonly raft: NodeRaft;
   readonly store: NodeLogStore;
   readonly transport: NodeTransport;
-  /** Whether the formats of this release are on. */
-  readonly formats: FormatSwitch;
   /** Whether a member was removed from the cluster, as far as this node knows. */
   readonly hasLeft: (id: string) => boolean;
 }
@@ -234,10 +229,8 @@ export function buildRaft(
   origins.follow(raft.status);
   raft.onChange((status) => origins.follow(status));
   wiring.book.follow(raft, transport);
-  const formats = buildFormats(store.opened, wiring);
-  formats.since(directoryFormats.withoutSnapshots).whenOn(() => store.startSegments?.());
   const isRemoved = (id: string): boolean => hasLeft(raft.status, nodeId(id));
-  return { raft, store, transport, formats, hasLeft: isRemoved };
+  return { raft, store, transport, hasLeft: isRemoved };
 }
 
 /** If the peer was added while this node was down, only its hello has its address. */

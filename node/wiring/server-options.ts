@@ -1,12 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import { defaultTuning } from '../../mysql-bridge/server/config/server-config.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import type { MysqldOptions } from '../../mysql-bridge/server/options/mysqld-options.ts';
 import { chosenOptions } from '../../mysql-bridge/server/options/option-names.ts';
 import { abandonedStatementsMax } from '../../proxy/worker/abandoned-statements.ts';
-import type { FormatSwitch } from '../cluster/format-switch.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
 import { dataPath } from '../directory/layout.ts';
@@ -30,14 +28,12 @@ export function serverOptions(
     /** See `MysqldOptions.identity`. */
     readonly identity: string | null;
     readonly addressKey?: string | undefined;
-    readonly formats?: Pick<FormatSwitch, 'status'>;
     readonly clock: Clock;
     readonly logger: Logger;
   },
 ): MysqldOptions {
   const {
     secrets: { secret, oldSecret },
-    formats,
     ...others
   } = context;
   const { redoLogMiB, options } = config.mysql;
@@ -70,8 +66,6 @@ export function serverOptions(
       extraOptions: extraOptions(config),
     },
     isLogCopied: config.mysql.logToStdout,
-    mayReturnToFirstRelease: () =>
-      formats?.status.current === directoryFormats.first && !formats.status.mayBeNewCluster,
     startTimeoutMs,
   };
 }

@@ -1,7 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import type { CopySource } from '../../mysql-bridge/consistency/repair/copy-source.ts';
 import { distrustOf } from '../../mysql-bridge/consistency/repair/core/data-states.ts';
 import type { TransactionLedgerOptions } from '../../mysql-bridge/replication/ledger/ledger-options.ts';
@@ -25,7 +24,6 @@ import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { CloneHost } from '../admin/clone-routes.ts';
 import type { SnapshotLender } from '../admin/snapshot-transfer.ts';
 import type { ClusterWatch } from '../cluster/cluster-watch.ts';
-import type { FormatSwitch } from '../cluster/format-switch.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { ClusterStatus } from '../cluster/status/node-status.ts';
 import { isFitForCopies, serverHealthOf } from '../cluster/status/server-health.ts';
@@ -128,7 +126,6 @@ export class NodeSnapshots {
   build(
     parts: Pick<SnapshotParts, 'bridge' | 'checks' | 'ledger' | 'onDamage' | 'raft'> & {
       readonly store: NodeLogStore;
-      readonly formats: FormatSwitch;
       readonly transport: NodeTransport;
       readonly source: NodeSource;
       readonly server: MySqlServer;
@@ -155,7 +152,6 @@ export class NodeSnapshots {
       limits,
       checks: parts.checks,
       onDamage: parts.onDamage,
-      formats: parts.formats.since(directoryFormats.withoutSnapshots),
       installation: parts.installation,
       account,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),

@@ -152,7 +152,6 @@ export class RealBridge implements AsyncDisposable {
     const { raft, mysql } = this;
     const { server, account, installation } = mysql;
     const parts = bridgeParts({
-      formats: { areOn: true, whenOn: (listener) => listener() },
       raft,
       server,
       account,

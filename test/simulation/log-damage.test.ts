@@ -21,7 +21,6 @@ test.for([0, 1])(
       snapshotEveryBytes: 1e9,
       snapshotsKept: 1,
       snapshotPieceMs: 5,
-      isUpgraded: 1,
       isCloning: 1,
     };
     const faults = [

@@ -1,4 +1,3 @@
-import type { NewFormats } from '../../../base/new-formats.ts';
 import type { RepairParts } from '../../consistency/repair/repair-parts.ts';
 import type { AppAccount } from '../../server/accounts/app-account.ts';
 import type { SourceAddress } from '../../server/control/server-admin.ts';
@@ -53,7 +52,6 @@ export interface CarefulReplay {
 export interface BridgeParts extends RepairParts {
   readonly backlog: Pick<Backlog, 'costs' | 'readBackTo'>;
   readonly gate: ClientGate;
-  readonly formats: Pick<NewFormats, 'whenOn'>;
   createIntake(): Intake;
   /** Absent: events keep the status that replication gave them. */
   createEventManager?(): ScheduledEvents;

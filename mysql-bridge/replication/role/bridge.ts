@@ -222,7 +222,6 @@ export class Bridge {
       },
     });
     this.#watch.start();
-    this.#parts.formats.whenOn(() => this.#stopSyncing());
   }
 
   /** Calls back after each change of the role, in order. */
@@ -350,13 +349,6 @@ export class Bridge {
   }
 
   /** An upgrade was finished under this primary. Any later one gets its settings when promoted. */
-  #stopSyncing(): void {
-    if (writableTerm(this.state) === null) return;
-    this.#server.admin
-      ?.setFlush('primary')
-      .catch((thrown) => this.#parts.logger.warn('syncs-left-on', { reason: messageOf(thrown) }));
-  }
-
   /** Steps never nest: an input that arises while effects run is queued until they have all run. */
   #feed(input: RoleInput): void {
     if (this.#isClosed) {

@@ -16,9 +16,7 @@ export interface RequiredSetting {
   readonly isSafe: (value: string, role: CheckedRole) => boolean;
   /** The safe values as text, for an error message. */
   readonly allowed: string;
-  /**
-   * A value that is safe only once the new formats are on, because version 0.1.0 needs the syncs.
-   */
+  /** The value without a sync, which a server gets with its role. No server starts with it. */
   readonly unsynced?: string;
   /**
    * What a wrong value on a running server takes, if a SET GLOBAL is not enough. `end-sessions`:

@@ -16,15 +16,11 @@ const binlogSync = 'sync_binlog';
  * One statement that gives a server the settings of a role. `chosen` are the user's own options, by
  * their plain names.
  */
-export function roleStatement(
-  role: CheckedRole,
-  chosen: ReadonlyMap<string, string>,
-  { maySkipSyncs }: { readonly maySkipSyncs: boolean },
-): string {
+export function roleStatement(role: CheckedRole, chosen: ReadonlyMap<string, string>): string {
   const isPrimary = role === 'primary';
   const isStrict = isPrimary && isSwitchedOn(chosen.get(strictMode) ?? 'ON');
   // A user who sets one of the two options to 1 keeps that sync on the primary.
-  const isSynced = (name: string): boolean => !maySkipSyncs || chosen.get(name) === '1';
+  const isSynced = (name: string): boolean => chosen.get(name) === '1';
   const settings = [
     `${redoSync} = ${isPrimary && isSynced(redoSync) ? 1 : 2}`,
     `${binlogSync} = ${isSynced(binlogSync) ? 1 : 0}`,

@@ -19,7 +19,6 @@ export interface SettingsKeeperParts {
   /** The user's own options, by their plain names. */
   readonly chosen: ReadonlyMap<string, string>;
   role(): CheckedRole | 'changing';
-  maySkipSyncs(): boolean;
   killConnections(connectionIds: readonly number[]): Promise<void>;
 }
 
@@ -51,12 +50,12 @@ export class SettingsKeeper {
 
   /** During a change of role, the settings of either role are acceptable. */
   async faults(): Promise<readonly SettingFault[]> {
-    const { checks, maySkipSyncs, role, version } = this.#parts;
+    const { checks, role, version } = this.#parts;
     const before = role();
     const names = this.#required.map(({ name }) => name);
     const variables = await readVariables(checks, deadline, names);
     const faultsAs = (checked: CheckedRole): readonly SettingFault[] =>
-      checkSettings({ variables, role: checked, version, maySkipSyncs: maySkipSyncs() });
+      checkSettings({ variables, role: checked, version, maySkipSyncs: true });
     if (before === role() && before !== 'changing') return faultsAs(before);
     const ofReplica = new Set(faultsAs('replica').map(({ name }) => name));
     return faultsAs('primary').filter(({ name }) => ofReplica.has(name));
@@ -101,9 +100,9 @@ export class SettingsKeeper {
   }
 
   async #setBack({ name, configured, unsynced, remedy }: RequiredSetting): Promise<void> {
-    const { checks, chosen, killConnections, maySkipSyncs } = this.#parts;
+    const { checks, chosen, killConnections } = this.#parts;
     if (name === readOnly || name === eventScheduler) return await this.#setForRole(name);
-    const skipsSync = unsynced !== undefined && maySkipSyncs() && chosen.get(name) !== '1';
+    const skipsSync = unsynced !== undefined && chosen.get(name) !== '1';
     await checks.query(`SET ${assignment(name, skipsSync ? unsynced : configured)}`, deadline);
     if (remedy === 'end-sessions')
       await killConnections(await this.#sessions(sessionsWithOtherValueSql, [name, configured]));

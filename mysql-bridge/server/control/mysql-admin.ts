@@ -3,7 +3,6 @@ import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { lacksDescriptors } from '../../../base/descriptors.ts';
 import { codeOf } from '../../../base/errors.ts';
-import type { NewFormats } from '../../../base/new-formats.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
 import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import {
@@ -60,8 +59,6 @@ export interface MySqlAdminOptions {
   readonly version: string;
   /** The user's own options of the server. */
   readonly extraOptions?: Readonly<Record<string, string>>;
-  /** A primary syncs every commit until the new formats are on, and always if this is absent. */
-  readonly formats?: Pick<NewFormats, 'areOn'>;
   /** `MySqlServer.progress`. Statements whose work grows with the data may run while it changes. */
   readonly progress?: StatementDeadline['progress'];
   readonly clock: Clock;
@@ -155,7 +152,6 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       control: this.#control,
       chosen: chosenOptions(options.extraOptions ?? {}),
       role: () => this.#role,
-      maySkipSyncs: () => this.#maySkipSyncs,
       killConnections: (connectionIds) => this.killConnections(connectionIds),
     });
   }
@@ -336,7 +332,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
    */
   async setFlush(role: 'primary' | 'replica'): Promise<void> {
     const chosen = chosenOptions(this.#options.extraOptions ?? {});
-    const sql = roleStatement(role, chosen, { maySkipSyncs: this.#maySkipSyncs });
+    const sql = roleStatement(role, chosen);
     await this.#control.query(sql, { timeoutMs: statementTimeoutMs });
   }
 
@@ -472,10 +468,6 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     this.close();
     return Promise.resolve();
-  }
-
-  get #maySkipSyncs(): boolean {
-    return this.#options.formats?.areOn === true;
   }
 
   get #isFollowing(): boolean {

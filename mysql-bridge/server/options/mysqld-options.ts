@@ -35,8 +35,6 @@ export interface MysqldOptions {
   readonly earlySessions?: EarlySessions | undefined;
   /** Whether the lines of the error log also go to `logger`. */
   readonly isLogCopied?: boolean;
-  /** Whether version 0.1.0 may still start on this data. The default is false. */
-  readonly mayReturnToFirstRelease?: () => boolean;
   /** A start fails when the server has made no progress for this long. */
   readonly startTimeoutMs: number;
   readonly clock: Clock;

@@ -166,7 +166,7 @@ export class MysqldProcess implements MySqlServer {
     await rotateErrorLog(this.errorLogPath);
     await removeApplierFiles(this.#temporaryDirectory);
     await removeSocketFiles(this.socketPath);
-    await reserveBinlogNumbers(this.dataDirectory, this.#options);
+    await reserveBinlogNumbers(this.dataDirectory);
     try {
       await this.#startOnce(endsAsked);
     } catch (error) {

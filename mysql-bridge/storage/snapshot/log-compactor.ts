@@ -78,7 +78,7 @@ export class LogCompactor {
       ...(await this.#granted(this.#otherClaims(pending), { ...size, cloneBytes: Infinity })),
     ];
     // Rather than fill its disk, a node does without a standing snapshot.
-    const isOverBudget = this.#memory.mayGoWithout && logBytes > size.budgetBytes;
+    const isOverBudget = logBytes > size.budgetBytes;
     const own =
       this.#memory.isStanding && !isOverBudget
         ? this.#beforeSnapshots(granted)
@@ -111,7 +111,7 @@ export class LogCompactor {
   async #compactPast(lostIndex: number): Promise<void> {
     const { bridge, ledger, logger, raft } = this.#parts;
     const mark = this.#markAfter(lostIndex);
-    if (mark === undefined || !this.#memory.mayGoWithout) return;
+    if (mark === undefined) return;
     this.#afterDamage = mark;
     const { index } = mark;
     if (bridge.status.appliedIndex < index || raft.describeSnapshot(index) === null) return;
@@ -188,13 +188,8 @@ export class LogCompactor {
     return low;
   }
 
-  /**
-   * The highest index up to `wanted` after which the node could start with the rest of its log. In
-   * the formats of version 0.2.0 and earlier, the log is compacted only up to a snapshot, whose
-   * manifest serves for that.
-   */
+  /** The highest index up to `wanted` after which the node could start with the rest of its log. */
   async #startableUpTo(wanted: number): Promise<number> {
-    if (!this.#memory.mayGoWithout) return wanted;
     if (this.#startIndex < wanted) await this.#addStart();
     return Math.min(wanted, this.#startIndex);
   }

@@ -64,9 +64,9 @@ export class RebuildSource implements CopySource {
     return { ...request, fromIndex: Math.max(request.fromIndex, this.#memory.oldestIndex) };
   }
 
-  /** Whether the data must come as a snapshot, because the formats or versions allow no clone. */
+  /** Whether the data must come as a snapshot, because the MySQL versions allow no clone. */
   get needsSnapshot(): boolean {
-    return this.#needsSnapshot || !this.#memory.mayGoWithout;
+    return this.#needsSnapshot;
   }
 
   /** Whether a repair waits for a copy of another node. */
@@ -97,7 +97,7 @@ export class RebuildSource implements CopySource {
     if (isWell && this.#needsSnapshot) this.#failedDonors.clear();
     if (isWell && storage.server.incoming !== null) await storage.server.deleteIncoming();
     await storage.server.refresh();
-    if (this.#memory.mayGoWithout && this.#jobs.kind !== 'clone') await this.#makeSpace(peers);
+    if (this.#jobs.kind !== 'clone') await this.#makeSpace(peers);
   }
 
   /** Begins to clone a peer, or has it take a snapshot instead, if one can be copied now. */
@@ -238,7 +238,7 @@ export class RebuildSource implements CopySource {
 
   async canDeleteData(): Promise<boolean> {
     const { server } = this.#parts.storage;
-    return this.#memory.mayGoWithout && server.setAside === null && (await server.tableBytes()) > 0;
+    return server.setAside === null && (await server.tableBytes()) > 0;
   }
 
   async deleteData(): Promise<void> {
@@ -276,14 +276,11 @@ export class RebuildSource implements CopySource {
   }
 
   get #waitReason(): string {
-    const { installation, raft } = this.#parts;
-    const { firstIndex } = raft.status;
+    const { firstIndex } = this.#parts.raft.status;
     const why =
       firstIndex > 1
         ? `the log begins at ${firstIndex}`
         : `the log cannot be replayed up to ${this.#memory.oldestIndex}`;
-    if (!this.#memory.mayGoWithout)
-      return `${why}, and no usable snapshot for MySQL ${installation.version} has come from another node yet`;
     const fault = this.#jobs.kind === null ? (this.#obstacle ?? this.#jobs.failure?.reason) : null;
     return `${why}, so the data must come from another node${fault ? `: ${fault}` : ''}`;
   }

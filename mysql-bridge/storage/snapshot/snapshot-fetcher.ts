@@ -13,7 +13,7 @@ import type { SnapshotParts } from './snapshot-parts.ts';
 /** A donor that restarts is expected back within this many polls. */
 const donorWaitPolls = 6;
 
-export type SnapshotRange = Pick<SnapshotCriteria, 'from' | 'to' | 'takenBy' | 'acceptsUntrusted'>;
+export type SnapshotRange = Pick<SnapshotCriteria, 'from' | 'to' | 'takenBy'>;
 
 /** Downloads snapshots from other nodes into the store, and reports its progress. */
 export class SnapshotFetcher {
@@ -61,24 +61,19 @@ export class SnapshotFetcher {
     }
   }
 
-  /** Waits for an unreachable donor for about as long as starting over would take. */
-  choose(peers: readonly SnapshotPeer[], range: SnapshotRange): Donation | null {
+  /**
+   * Waits for an unreachable donor for about as long as starting over would take. A snapshot that
+   * does not fit on the disk is passed over, because a clone may fit.
+   */
+  async choose(peers: readonly SnapshotPeer[], range: SnapshotRange): Promise<Donation | null> {
     const donors = peers.filter(({ id }) => id !== this.#damaged?.donor);
-    return chooseDonation(donors, {
+    const donation = chooseDonation(donors, {
       ...range,
       isTrusted: (snapshot) => this.#memory.isTrusted(snapshot),
       partial: this.#parts.storage.partial,
       waitsForDonor: this.#waitsForDonor,
     });
-  }
-
-  /** Where a clone is possible instead, a snapshot that does not fit on the disk is passed over. */
-  async chooseFitting(
-    peers: readonly SnapshotPeer[],
-    range: SnapshotRange,
-  ): Promise<Donation | null> {
-    const donation = this.choose(peers, range);
-    if (donation === null || !this.#memory.mayGoWithout) return donation;
+    if (donation === null) return null;
     return (await this.#spaceFault(donation)) === null ? donation : null;
   }
 
@@ -104,12 +99,7 @@ export class SnapshotFetcher {
     return spaceFault((await this.#parts.storage.freeBytes()).snapshots, needed);
   }
 
-  /** `check` is called for each chunk, and may throw. */
-  async fetch(
-    donation: Donation,
-    signal: AbortSignal,
-    check = (): void => undefined,
-  ): Promise<SnapshotManifest> {
+  async fetch(donation: Donation, signal: AbortSignal): Promise<SnapshotManifest> {
     const { clock, logger, storage, donors } = this.#parts;
     const { donor, snapshot } = donation;
     const { index, bytes: totalBytes } = snapshot;
@@ -122,7 +112,6 @@ export class SnapshotFetcher {
     logger.info('snapshot-fetching', { index, donor, totalBytes, isResumed });
     const fresh = { bytes: 0, sinceMs: clock.monotonicMs() };
     const onChunk = (bytes: number, isNew: boolean): void => {
-      check();
       this.#receivedMs = clock.monotonicMs();
       progress.bytes = Math.min(totalBytes, progress.bytes + bytes);
       if (isNew) fresh.bytes += bytes;

@@ -65,11 +65,11 @@ export class SnapshotManager implements SnapshotStore {
   }
 
   get status(): SnapshotStatus {
-    const { isStanding, mayGoWithout, oldestIndex } = this.#memory;
+    const { isStanding, oldestIndex } = this.#memory;
     const { kind, progress, failure } = this.#jobs;
     const { cause } = this.#parts.bridge.status.repair;
     // A repair clones a peer, and needs no snapshot to be taken for it.
-    const isWanted = this.#lacksStanding && !(mayGoWithout && cause !== null);
+    const isWanted = this.#lacksStanding && cause === null;
     return {
       isTaking: kind === 'take',
       taking: kind === 'take' ? progress : null,
@@ -152,9 +152,7 @@ export class SnapshotManager implements SnapshotStore {
     await this.#jobs.stop('the leader offers a snapshot');
     const { outcome } = this.#jobs.begin('fetch', async (signal) => {
       if (this.#jobs.failure !== null) await clock.delay(limits.pollMs / 5, { signal });
-      return this.#memory.mayGoWithout
-        ? await this.#installStart(offer)
-        : await this.#installSnapshot(offer, signal);
+      return await this.#installStart(offer);
     });
     return metaOf(await outcome);
   }
@@ -167,22 +165,6 @@ export class SnapshotManager implements SnapshotStore {
     check();
     await storage.addStart(start, this.#memory.reachedIndex);
     return start;
-  }
-
-  /** Until format 3, a log may begin only at a snapshot that is on the same node. */
-  async #installSnapshot(offer: SnapshotOffer, signal: AbortSignal): Promise<LogStart> {
-    const { raft, storage } = this.#parts;
-    const peers = await this.#pollPeers();
-    const to = offer.meta.last.index;
-    const continued =
-      (peers.find(({ id }) => id === offer.from)?.reported?.firstIndex ?? to + 1) - 1;
-    const from = Math.max(continued, raft.status.commitIndex + 1);
-    const here = storage.held.findLast(({ index }) => from <= index && index <= to);
-    if (here !== undefined) return here;
-    const donation = this.#fetcher.choose(peers, { from, to, acceptsUntrusted: true });
-    if (donation === null)
-      throw new SnapshotFetchError('no node that has it answers at its admin port');
-    return await this.#fetcher.fetch(donation, signal, offer.check);
   }
 
   // The poll loop.
@@ -228,7 +210,7 @@ export class SnapshotManager implements SnapshotStore {
   async #beginDue(peers: readonly SnapshotPeer[]): Promise<void> {
     const jobs = this.#jobs;
     const donation = await this.#dueDonation(peers);
-    const isCloneDue = this.#memory.mayGoWithout && this.rebuilds.isCopyWanted;
+    const isCloneDue = this.rebuilds.isCopyWanted;
     const isCopyDue = donation === null && !isCloneDue && (await this.#schedule.isDue());
     if (jobs.kind !== null || this.#isBackingOff(peers)) return;
     // Stop reporting a failure once no copy is needed.
@@ -244,14 +226,11 @@ export class SnapshotManager implements SnapshotStore {
   async #dueDonation(peers: readonly SnapshotPeer[]): Promise<Donation | null> {
     const { bridge, ledger, limits, logBytesAfter, raft } = this.#parts;
     const newest = this.#memory.trusted.at(-1);
-    const range = {
-      to: Math.max(raft.status.commitIndex, ledger.ledgerIndex),
-      acceptsUntrusted: false,
-    };
+    const to = Math.max(raft.status.commitIndex, ledger.ledgerIndex);
     const seed = this.rebuilds.missingSeed;
     if (seed !== null) {
-      const criteria = { ...range, from: seed.fromIndex, takenBy: seed.takenBy };
-      const donation = await this.#fetcher.chooseFitting(peers, criteria);
+      const criteria = { from: seed.fromIndex, to, takenBy: seed.takenBy };
+      const donation = await this.#fetcher.choose(peers, criteria);
       // A server that was marked for rebuild meanwhile accepts any trusted snapshot.
       if (donation !== null || bridge.state.kind !== 'rebuilding') return donation;
     }
@@ -267,7 +246,7 @@ export class SnapshotManager implements SnapshotStore {
         id === newest?.takenBy && reported?.isReplica === true && reported.snapshots.fault === null,
     );
     const from = newest === undefined ? this.#memory.oldestIndex : newest.index + 1;
-    return await this.#fetcher.chooseFitting(usual.length > 0 ? usual : peers, { ...range, from });
+    return await this.#fetcher.choose(usual.length > 0 ? usual : peers, { from, to });
   }
 
   async #pollPeers(): Promise<readonly SnapshotPeer[]> {

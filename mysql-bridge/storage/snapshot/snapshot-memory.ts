@@ -97,16 +97,10 @@ export class SnapshotMemory {
     return !this.isLogWhole && this.trusted.length === 0;
   }
 
-  /** Whether the formats allow a compacted log without a snapshot. */
-  get mayGoWithout(): boolean {
-    return this.#parts.formats.areOn;
-  }
-
   get isStanding(): boolean {
     const { limits, raft } = this.#parts;
     const { incoming } = raft.status.membership;
     return keepsStandingSnapshots({
-      mayGoWithout: this.mayGoWithout,
       isAskedFor: limits.isStandingAskedFor,
       serverCount: incoming.filter((member) => !isWithoutState(member)).length,
     });

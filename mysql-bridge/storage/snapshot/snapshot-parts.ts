@@ -2,7 +2,6 @@ import type { Duplex, Readable } from 'node:stream';
 import type { Clock } from '../../../base/clock.ts';
 import type { CheckReporting } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
-import type { NewFormats } from '../../../base/new-formats.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { TransactionLedger } from '../../replication/ledger/transaction-ledger.ts';
 import type { Bridge } from '../../replication/role/bridge.ts';
@@ -65,8 +64,6 @@ export interface SnapshotParts extends CheckReporting {
   readonly bridge: Pick<Bridge, 'status' | 'state' | 'onState' | 'trustedPolls' | 'makeDurable'>;
   /** Receives the damage found in a copy of the local server, or null if the copy was intact. */
   readonly onDamage: (damage: string | null) => void;
-  /** Whether the log may be compacted without a snapshot. */
-  readonly formats: Pick<NewFormats, 'areOn'>;
   readonly installation: MySqlInstallation;
   readonly account: InternalAccount;
   readonly connect: OwnSource['connect'];

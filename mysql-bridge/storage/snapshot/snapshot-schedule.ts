@@ -147,7 +147,7 @@ export class SnapshotSchedule {
   ): string | null {
     const { bridge, installation } = this.#parts;
     const replicas = (this.#peers ?? []).filter(({ reported }) => reported?.isReplica === true);
-    if (!this.#own.memory.mayGoWithout || bridge.state.kind !== 'primary') return null;
+    if (bridge.state.kind !== 'primary') return null;
     if (replicas.some(({ reported }) => reported !== null && canDoIt(reported))) return null;
     const criteria = {
       mysqlVersion: installation.version,

@@ -60,9 +60,7 @@ export class HttpClusterLink implements ClusterLink {
   }
 }
 
-/**
- * These paths and bodies are a released format: nodes of version 0.2.0 and earlier read them too.
- */
+/** During an upgrade, nodes of the last release read these paths and bodies too. */
 function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRepeatable'> {
   switch (request.kind) {
     case 'status':

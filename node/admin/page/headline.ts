@@ -102,7 +102,7 @@ export function problemList(
   staleNotice: string | null,
 ): ComponentChildren {
   if (problems.length === 0) return null;
-  const items = problems.map(({ code, level = 'warn', nodes, text, advice, command }) =>
+  const items = problems.map(({ code, level, nodes, text, advice, command }) =>
     h(
       'li',
       { class: `card ${level}` },

@@ -59,7 +59,7 @@ function nodeCard(
 
 function stateOf(member: MemberStatus, hasProblem: boolean): readonly [Tone, string] {
   if (member.kind === 'unreachable') return ['error', 'unreachable'];
-  const { mysql, raft, drain = 'none' } = member.status;
+  const { mysql, raft, drain } = member.status;
   if (raft.isRemoved) return ['neutral', 'removed'];
   if (drain !== 'none') return ['warn', `${mysql.role}, ${drain}`];
   if (mysql.health !== 'ok') return [mysql.health === 'down' ? 'error' : 'warn', mysql.role];
@@ -101,7 +101,6 @@ function actionsOf(member: MemberStatus): PageAction[] {
   if (drain === 'drained') return [undrainAction(id)];
   if (drain === 'stopping' || raft.isRemoved) return [];
   const canLead = mysql.role === 'replica' && raft.memberKind === 'voter';
-  // Version 0.1.0 reports no `drain`, and cannot be drained. The button that depends on the role
-  // comes last, so that the other one never moves.
-  return [...(drain === 'none' ? [drainAction(id)] : []), ...(canLead ? [transferAction(id)] : [])];
+  // The button that depends on the role comes last, so that the other one never moves.
+  return [drainAction(id), ...(canLead ? [transferAction(id)] : [])];
 }

@@ -24,7 +24,7 @@ export interface BackupReport {
   readonly gap: string | null;
   /** Why it is not copying; null while it is. */
   readonly failure: string | null;
-  /** Why it keeps data that may be older than `keepDays`. Version 0.6.0 and earlier omit it. */
+  /** Why it keeps data that may be older than `keepDays`. */
   readonly retentionHold?: string | null | undefined;
 }
 
@@ -35,10 +35,7 @@ export interface WatchedBackup {
   readonly report: BackupReport | null;
   /** The time since that report, or since the node started. */
   readonly silentMs: number;
-  /**
-   * The time since the backup was last up to date. Absent without a report, and up to version
-   * 0.2.0.
-   */
+  /** The time since the backup was last up to date. Absent without a report. */
   readonly ageMs?: number;
   /** Equals `ageMs`, but is null unless the backup should run continuously. */
   readonly lagMs: number | null;

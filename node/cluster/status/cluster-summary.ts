@@ -21,7 +21,6 @@ import { raftNotices } from './raft-notices.ts';
 import { secretProblems } from './secret-problems.ts';
 import { activityNotice, isServerBusy } from './server-progress.ts';
 import { unreachableProblem } from './unreachable-problem.ts';
-import { upgradeProblems } from './upgrade-problems.ts';
 import { criticalZones, evenVotersProblem, majorityProblem } from './voter-problems.ts';
 
 export { hasWorkingServer, leadersOf, waitingRole } from './cluster-view.ts';
@@ -112,7 +111,6 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...lastCopyProblem(view),
       ...view.reached.flatMap(drainProblem),
       ...evenVotersProblem(view),
-      ...upgradeProblems(view.reached),
     ]).toSorted(worstFirst),
     ...(notices.length > 0 && { notices }),
   };
@@ -162,11 +160,8 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
     const text = 'it is not a member of the cluster: it was removed, or never added';
     return [problemOf({ code: 'removed', nodes, text }, context)];
   }
-  // Version 0.1.0a reports only `complaints`.
-  const found =
-    problems ?? mysql.complaints.map((said) => ({ code: 'other' as const, text: said }));
-  if (found.length > 0) {
-    return found.map((own) => {
+  if (problems.length > 0) {
+    return problems.map((own) => {
       const problem = problemOf({ ...own, nodes }, context);
       return needsDecision(problem, status) ? withRemedyForRefusal(problem, context) : problem;
     });

@@ -8,8 +8,6 @@ export function drainRefusal(cluster: ClusterStatus, id: string): string | null 
   const own = statuses.find(({ node }) => node === id);
   if (!cluster.nodes.some((member) => member.id === id)) return 'it is not a member';
   if (own === undefined) return 'it does not answer';
-  // Version 0.1.0 reports no `drain`.
-  if (own.drain === undefined) return 'it runs an earlier version, which cannot be drained';
   const hasOtherServer = statuses.some(
     (other) =>
       other !== own &&

@@ -38,8 +38,8 @@ export interface NodeStatus {
     readonly readOnlySessions: number;
     readonly refusedSessions: number;
     readonly heldResponses: number;
-    /** The counts since the node started. Absent up to version 0.2.0. */
-    readonly moves?: MoveCounts;
+    /** The counts since the node started. */
+    readonly moves: MoveCounts;
     /** Whether this node's primary may send responses to clients. */
     readonly isGateOpen: boolean;
   };
@@ -53,14 +53,13 @@ export interface NodeStatus {
     /** Absent if the node serves no gRPC. */
     readonly grpc?: number;
   };
-  // Version 0.1.0a reports none of the fields below. Version 0.1.0b and 0.2.0 report only some.
   /** What this node knows to be wrong with itself. */
-  readonly problems?: readonly OwnProblem[];
+  readonly problems: readonly OwnProblem[];
   /** Nodes that refuse this one, each with its reason. */
   readonly refusals?: readonly PeerRefusal[];
   /** Whether this node requires TLS on links to other nodes. */
   readonly isTlsRequired?: boolean;
-  /** The format of this node's data directory. Absent in degraded mode. */
+  /** The format of this node's data directory. A node in degraded mode may omit it. */
   readonly format?: FormatStatus;
   /** Equal on nodes that were given the same cluster secret, and no help in guessing it. */
   readonly secretCheck?: string;
@@ -81,7 +80,7 @@ export interface NodeStatus {
   readonly files?: NodeFiles;
   /** This node's disk usage; null until it has been measured. */
   readonly disk?: DiskStatus | null;
-  /** Absent up to version 0.3.0, and on a node without MySQL. */
+  /** Absent on a node without MySQL. */
   readonly space?: SpaceStatus;
   /** The consistency checks that were started on this node. */
   readonly check?: CheckStatus;
@@ -99,22 +98,19 @@ export interface NodeStatus {
   /** This node's wall clock when it answered, in milliseconds since 1970. */
   readonly clockMs?: number;
   /** `priority` in `node.yaml`: of two equally healthy nodes, the higher one leads. */
-  readonly priority?: number;
+  readonly priority: number;
   /** `zone` in `node.yaml`; null if it names none. */
   readonly zone?: string | null;
-  /** Empty unless this node leads. Absent on nodes without MySQL, and up to version 0.2.0. */
+  /** Empty unless this node leads. Absent on nodes without MySQL. */
   readonly zones?: readonly ZoneStatus[];
   /**
    * Present with `membership: declared`: the members in this node's `node.yaml`. While the file has
    * a `fault`, they are those of its last valid version.
    */
   readonly declared?: { readonly members: readonly string[]; readonly fault?: string };
-  /**
-   * The move of a live database; null except on the primary. Absent without MySQL, and up to
-   * version 0.2.0.
-   */
+  /** The move of a live database; null except on the primary. Absent without MySQL. */
   readonly move?: DatabaseMove | null;
-  readonly drain?: DrainState;
+  readonly drain: DrainState;
   /** Present while this primary has been asked to stop, and waits for a successor. */
   readonly pendingStop?: PendingStop;
   /** How long this node's disk has taken for a sync lately; null until that has been measured. */
@@ -128,9 +124,9 @@ export interface NodeStatus {
   readonly movedPeers?: readonly { readonly id: string; readonly address: string }[];
   /** The members whose host names do not resolve on this node. */
   readonly dnsFaults?: readonly DnsFault[];
-  /** The forwarding ports that this node cannot connect to. Absent up to version 0.4.0. */
+  /** The forwarding ports that this node cannot connect to. */
   readonly forwardingFaults?: readonly ForwardingFault[];
-  /** Absent unless MySQL is a replica that is warmed, and up to version 0.5.0. */
+  /** Absent unless MySQL is a replica that is warmed. */
   readonly warmth?: WarmthStatus;
 }
 
@@ -180,15 +176,15 @@ export interface PendingStop {
 export interface DiskSyncTimes {
   readonly minMs: number;
   readonly medianMs: number;
-  /** What the node and its MySQL asked of their disks meanwhile. Version 0.5.0 does not say. */
+  /** What the node and its MySQL asked of their disks meanwhile. */
   readonly readBytesPerSecond?: number;
   readonly writtenBytesPerSecond?: number;
 }
 
 export interface FormatStatus {
-  /** While this is below `newest`, the node can go back to the release that it came from. */
+  /** A new or rebuilt node of the last release needs this, to choose its own format. */
   readonly current: number;
-  /** The format of the release that the node runs. */
+  /** The newest format that the node can read. */
   readonly newest: number;
   /** The node started with an empty log, and has met only members of which the same is true. */
   readonly mayBeNewCluster: boolean;
@@ -229,7 +225,7 @@ export interface DiskStatus {
   readonly mysqlBytes: number;
   /** The size of the node's snapshots. */
   readonly snapshotBytes?: number;
-  /** The size of the file with the rows that a repair has replaced. Absent up to version 0.2.0. */
+  /** The size of the file with the rows that a repair has replaced. */
   readonly replacedRowsBytes?: number;
   /** A forecast from the growth of the last day; null if unknown, or if the disk is not filling. */
   readonly fullInHours: number | null;
@@ -239,10 +235,7 @@ export interface CheckStatus {
   readonly isRunning: boolean;
   /** The last check of all tables; null if there was none since this node started. */
   readonly last: CheckSummary | null;
-  /**
-   * How far a `binraft check` on this node is. This and `background` are absent up to version
-   * 0.2.0.
-   */
+  /** How far a `binraft check` on this node is. */
   readonly progress?: CheckProgress | null;
   readonly background?: BackgroundStatus;
   /** Present while `binraft repair --keep` runs here: the node whose data it keeps. */
@@ -262,7 +255,7 @@ export interface MySqlStatus {
   readonly complaints: readonly string[];
   /**
    * The server or its disk has a fault, or is overdue with an answer. This and the next two fields
-   * are absent up to version 0.3.0, and on nodes without MySQL.
+   * are absent on nodes without MySQL.
    */
   readonly isUnwell?: boolean;
   /** Clients can be served, if only with reads. */
@@ -292,11 +285,11 @@ export interface MySqlStatus {
    * has applied the log.
    */
   readonly rebuild: 'none' | 'wanted' | 'under-way';
-  /** Absent up to version 0.2.0, and on nodes without MySQL. */
+  /** Absent on nodes without MySQL. */
   readonly repair?: RepairStatus;
   readonly version: string;
   readonly pid: number | null;
-  /** Absent while no mysqld runs, and up to version 0.2.0. */
+  /** Absent while no mysqld runs. */
   readonly activity?: ServerActivity;
   readonly gtidExecuted: string;
   /**
@@ -308,13 +301,13 @@ export interface MySqlStatus {
   readonly entriesBehind: number;
   /**
    * How far this replica's data may be behind the primary's, exact to half a second. It also grows
-   * while the node cannot reach a leader. It is 0 on a primary, and absent on a witness and in
-   * version 0.1.0. It is null on a server that is neither, and until it has been measured.
+   * while the node cannot reach a leader. It is 0 on a primary, and absent on a witness. It is
+   * null on a server that is neither, and until it has been measured.
    */
   readonly lagSeconds?: number | null;
   /**
    * Whether this is the primary, or has been nearly up to date at some time since it became a
-   * replica. Absent on a witness, and up to version 0.2.0.
+   * replica. Absent on a witness.
    */
   readonly hasCaughtUp?: boolean;
   /** CRC chain over the committed log up to `logHashIndex`; equal on all nodes at equal indexes. */
@@ -324,7 +317,7 @@ export interface MySqlStatus {
   readonly unackedTransactions: number;
   /**
    * How long this server would need, at its recent pace, to apply its backlog before it could be
-   * the primary. Version 0.1.0a reports neither this nor `heldBy`.
+   * the primary.
    */
   readonly takeOverSeconds?: number;
   /** Describes the session that blocks the applier; null if there is none. */
@@ -334,9 +327,9 @@ export interface MySqlStatus {
    * started. Absent if it has not.
    */
   readonly lastCrash?: { readonly at: string; readonly reason: string; readonly count: number };
-  /** It may be damaged, as after a crash that is not examined yet. Version 0.3.0 does not say. */
+  /** It may be damaged, as after a crash that is not examined yet. */
   readonly isSuspect?: boolean;
-  /** How far its data is trusted. Absent up to version 0.4.0, so decisions ask `serverHealthOf`. */
+  /** How far its data is trusted. Absent on nodes without MySQL. */
   readonly dataState?: DataState;
 }
 

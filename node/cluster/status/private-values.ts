@@ -10,8 +10,8 @@ import { type ClusterStatus, reachedOf } from './node-status.ts';
 // their own, which only an administrator gets. This file knows those fields.
 
 /**
- * Where values begin in the sentences of version 0.3.0 and earlier. Such sentences still come from
- * nodes that are not upgraded, from the history, and from the stored reasons for a rebuild.
+ * Where values begin in the sentences of version 0.3.0 and earlier. Such sentences are still
+ * stored in the history, and in the reasons for a rebuild.
  */
 const olderValueStarts: readonly RegExp[] = [
   /, first at |[:;] the row with |: rows at /,

@@ -64,7 +64,6 @@ const infoCodes = [
   'removed',
   'even-voters',
   'tls-optional',
-  'upgrade-unfinished',
 ] as const;
 
 export type ProblemCode = (typeof errorCodes | typeof warningCodes | typeof infoCodes)[number];
@@ -84,8 +83,7 @@ export interface OwnProblem {
 /** Something that an operator should know or act on. */
 export interface Problem {
   readonly code: ProblemCode;
-  /** Absent up to version 0.2.0. */
-  readonly level?: 'error' | 'warn' | 'info';
+  readonly level: 'error' | 'warn' | 'info';
   /** The nodes that have the problem. */
   readonly nodes: readonly string[];
   /** What was observed, and why. */
@@ -352,10 +350,6 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'tls-optional': {
     advice: 'Upgrade the remaining nodes, then finish the upgrade, which requires TLS:',
-    command: ask('upgrade --finish'),
-  },
-  'upgrade-unfinished': {
-    advice: 'When all nodes run the new version and you want to keep it, finish the upgrade:',
     command: ask('upgrade --finish'),
   },
   removed: { advice: 'It serves no clients, and you can stop it:', command: restart },

@@ -11,7 +11,7 @@ import { versionOrder } from './version-order.ts';
 // Which node should be the next primary, on every occasion. A rank only prefers: it never stops an
 // election. docs/operating/leader-placement.md has the rules. Pure.
 
-/** The priority of a node whose `node.yaml` names none, or that runs version 0.1.0. */
+/** The priority of a node whose `node.yaml` names none. */
 export const defaultPriority = 1;
 
 /** A node, with all that makes it a better or a worse primary. */
@@ -54,22 +54,12 @@ const rules: readonly (readonly [RankReason, Order])[] = [
 export function candidatesOf(all: readonly NodeStatus[]): readonly Candidate[] {
   const slow = slowDisks(all);
   return all.map((status) => ({
-    ...rankedHealthOf(status),
+    ...serverHealthOf(status),
     node: status.node,
     mysqlVersion: status.mysql.version,
     hasSlowDisk: slow.includes(status),
-    priority: status.priority ?? defaultPriority,
+    priority: status.priority,
   }));
-}
-
-/**
- * Version 0.4.0 ranks suspect data like data in doubt. If such a node were preferred for that
- * difference, it would hand leadership back to the other one for its priority, again and again.
- */
-function rankedHealthOf(status: NodeStatus): ServerHealth {
-  const health = serverHealthOf(status);
-  const isRankedInDoubt = health.data === 'suspect' && status.mysql.dataState === undefined;
-  return isRankedInDoubt ? { ...health, data: 'in-doubt' } : health;
 }
 
 /**
@@ -128,7 +118,7 @@ export function maySwitchOverAgainst(
 }
 
 /** Whether the node is drained or stopping, and so takes no new client sessions. */
-export function isOutOfService({ drain = 'none' }: Pick<NodeStatus, 'drain'>): boolean {
+export function isOutOfService({ drain }: Pick<NodeStatus, 'drain'>): boolean {
   return drain !== 'none';
 }
 

@@ -26,7 +26,7 @@ export interface StartObstacle {
 /** Why a rolling restart should not go on to the next node yet; null if it may. */
 export function startObstacle(own: NodeStatus, cluster: ClusterStatus): StartObstacle | null {
   const { leader, membership } = new ClusterView(cluster);
-  const { mysql, raft, problems = [] } = own;
+  const { mysql, raft, problems } = own;
   const member = membership.incoming.find(({ id }) => id === own.node);
   if (leader === null && raft.leaderId === null)
     return { text: 'no leader is elected', needsOthers: true };

@@ -1,10 +1,21 @@
+import { FatalError } from '../../../base/fatal.ts';
 import type { NodeStatus } from './node-status.ts';
 
-/**
- * The name of the binraft release that a node runs. Two releases report "0.1.0"; only the later one
- * has `problems` in its status. docs/operating/upgrade.md defines their names.
- */
-export function releaseOf({ version, problems }: NodeStatus): string {
-  if (version !== '0.1.0') return version;
-  return problems === undefined ? '0.1.0a' : '0.1.0b';
+// Which versions of binraft may be members beside this one. Pure.
+
+const oldestPeerVersion = '0.7.0';
+const olderVersions = /^0\.[1-6]\./;
+
+/** Why nothing that this node reports may be used; null if its version is recent enough. */
+export function versionFault({ node, version }: NodeStatus): string | null {
+  if (!olderVersions.test(version)) return null;
+  return `${node} runs binraft ${version}, which is older than ${oldestPeerVersion}`;
+}
+
+/** Each fault names a node. */
+export function tooOldError(faults: readonly string[]): FatalError {
+  const roll = `upgrade all nodes to ${oldestPeerVersion} first, and run its \`binraft upgrade --finish\``;
+  const stop = 'stop all nodes, install this version, and start them';
+  const message = `${faults.join('; ')}. Nothing was changed. Either ${roll}; or ${stop}. See docs/operating/upgrade.md`;
+  return new FatalError('NODE_TOO_OLD', message);
 }

@@ -50,7 +50,7 @@ function minorityProblems(view: ClusterView): readonly Problem[] {
 
 function otherSecretProblems(statuses: readonly NodeStatus[], others: string): readonly Problem[] {
   return statuses
-    .filter(({ problems = [] }) => problems.every(({ code }) => code !== 'wrong-secret'))
+    .filter(({ problems }) => problems.every(({ code }) => code !== 'wrong-secret'))
     .map((status) => {
       const file = status.files?.clusterSecret ?? 'its cluster secret';
       const text = `it has another cluster secret than ${others}: ${file}`;

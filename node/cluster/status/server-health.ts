@@ -13,7 +13,7 @@ import { isServerUp } from '../../../mysql-bridge/replication/role/core/role-ser
 import type { DrainState, NodeStatus } from './node-status.ts';
 
 // What the status of a node says about its MySQL server, and the jobs for which that is good
-// enough. The fields that earlier versions lack get their defaults here. Pure.
+// enough. Pure.
 
 /** A replica that is further behind gets no long read, and no vote for a transfer to its zone. */
 export const currentLagMsMax: number = scaledDeadline(5000);
@@ -39,13 +39,13 @@ export interface ServerHealth {
   /** False while the node leaves leadership to one with better data. */
   readonly isElectable: boolean;
   readonly takeOverMs: number;
-  /** Infinite until a replica has measured it. Null for other servers, and in version 0.1.0. */
+  /** Infinite until a replica has measured it. Null for other servers. */
   readonly lagMs: number | null;
 }
 
 export function serverHealthOf(status: NodeStatus): ServerHealth {
-  const { mysql, raft, verification, problems = [], drain = 'none' } = status;
-  const { role, repair, rebuild = 'none' } = mysql;
+  const { mysql, raft, verification, problems, drain } = status;
+  const { role, repair, rebuild } = mysql;
   const hang = problems.find(({ code }) => code === 'server-hangs' || code === 'disk-fault');
   const isReplicationStopped = Boolean(mysql.standstill);
   const mayBeDamaged = mysql.isSuspect === true;

@@ -43,7 +43,7 @@ export function entriesToApply(
 }
 
 /** Whether the node's MySQL is busy with work that must end before it is healthy or stopped. */
-export function isServerBusy({ mysql, problems = [] }: NodeStatus): boolean {
+export function isServerBusy({ mysql, problems }: NodeStatus): boolean {
   const { activity, entriesBehind, standstill, heldBy } = mysql;
   if (activity === undefined || activity.stalledSeconds >= briefSeconds) return false;
   if (activity.phase === 'running') return entriesBehind > 0 && !standstill && !heldBy;

@@ -21,7 +21,7 @@ export function evenVotersProblem({ leader, membership }: ClusterView): Problem[
 export function majorityProblem(view: ClusterView): Problem[] {
   const survivors = view.reached
     .filter(({ raft }) => (raft.waitsFor ?? null) === null && !raft.isRemoved)
-    .filter(({ problems = [] }) => problems.every(({ code }) => code !== 'log-damaged'))
+    .filter(({ problems }) => problems.every(({ code }) => code !== 'log-damaged'))
     .toSorted((left, right) => right.raft.lastIndex - left.raft.lastIndex);
   const [newest] = survivors;
   const ids = survivors.map(({ node }) => node);

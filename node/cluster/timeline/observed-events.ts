@@ -1,7 +1,6 @@
 import { newestBackups } from '../status/backup-status.ts';
 import { type ClusterSummary, waitingRole } from '../status/cluster-summary.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { releaseOf } from '../status/release.ts';
 import type { EventTimeline } from './timeline.ts';
 import type { EventDraft } from './timeline-event.ts';
 
@@ -109,7 +108,7 @@ function versionsOf(statuses: readonly NodeStatus[]): Observation[] {
     .filter(({ mysql }) => mysql.role !== waitingRole)
     .map((status) => {
       const { node, mysql } = status;
-      const state = `binraft ${releaseOf(status)}${mysql.version === '' ? '' : ` and MySQL ${mysql.version}`}`;
+      const state = `binraft ${status.version}${mysql.version === '' ? '' : ` and MySQL ${mysql.version}`}`;
       const text = `${node} runs ${state}`;
       return { kind: 'version', level: 'info', subject: `version:${node}`, state, text };
     });

@@ -61,8 +61,6 @@ export class TimelineExchange {
   async #ask(peer: AdminPeer): Promise<string | null> {
     const request = { kind: 'history', after: this.#cursors.get(peer.id) ?? null } as const;
     const reply = await this.#options.link.send(peer, request, { timeoutMs });
-    // Version 0.1.0 has no history.
-    if (reply.kind === 'rejected') return `it may run an earlier version (${reply.reason})`;
     if (reply.kind !== 'answered') return reply.reason;
     if (!Array.isArray(reply.answer?.events)) return 'its answer has no events';
     for (const event of reply.answer.events) {

@@ -1,5 +1,5 @@
 import { isJoint, isVoting, isWithoutState, type Member } from '../../../raft/core/membership.ts';
-import { type ClusterView, hasWorkingServer } from '../status/cluster-view.ts';
+import { type ClusterView } from '../status/cluster-view.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { candidatesOf, defaultPriority, rankCandidates } from '../status/rank.ts';
 import { takeOverObstacle } from '../status/switchover-obstacle.ts';
@@ -43,8 +43,6 @@ interface Layout {
 export function planZoneTransfer(view: ClusterView, zone: string): ZonePlan {
   const { primary, membership } = view;
   if (primary === null) return wait('no node accepts writes');
-  const refusal = versionRefusal(view);
-  if (refusal !== null) return refused(refusal);
   if (isJoint(membership) || primary.raft.membershipIndex > primary.raft.commitIndex)
     return wait('a membership change is in progress');
   const unknown = membership.incoming.find(({ id }) => view.zoneOf(id) === undefined);
@@ -56,12 +54,6 @@ export function planZoneTransfer(view: ClusterView, zone: string): ZonePlan {
   const layout = { view, zone, primary, inside, outside };
   const keepsVotes = isSpread(layout) && inside.length < selfSufficientMin;
   return keepsVotes ? planSwitchover(layout) : planMove(layout);
-}
-
-/** Version 0.2.0 and earlier report no `zones`, and reject requests to promote and demote. */
-export function versionRefusal({ reached }: ClusterView): string | null {
-  const old = reached.find((one) => hasWorkingServer(one) && one.zones === undefined);
-  return old ? `${old.node} runs an earlier version of binraft: upgrade all nodes first` : null;
 }
 
 /** Votes in three zones survive the loss of any zone, so only the primary moves. */

@@ -22,12 +22,13 @@ import { lowPorts } from '../../support/low-port.ts';
 // Two hosts on loopback. The joining host follows the protocol of `binraft join`, or deviates.
 
 const host = '127.0.0.1';
-const welcome: z.infer<typeof settingsMessage> = {
+const welcome: Omit<z.infer<typeof settingsMessage>, 'challenge'> = {
   self: 'n1',
   settings: { clusterId: 'shop-2026' },
   programVersion: '1.2.3',
   mysqlVersion: null,
   clockMs: 7,
+  sizes: { bufferPoolMiB: 128, redoLogMiB: 100, sessionsMax: 100 },
 };
 let invitation: Invitation;
 let guest: MemberConfig;

@@ -82,17 +82,6 @@ test('the length of a tick is that of all nodes, and the default unless given', 
   expect(tickOf(null)).toEqual([25, 25, 25]);
 });
 
-test('a node that may still go back to an earlier release gets no field that it would refuse', () => {
-  using scratch = temporaryDirectory();
-  mkdirSync(join(scratch.path, 'n1'));
-  const identity = { formatVersion: 1, clusterId: 'old', node: 'n1' };
-  writeFileSync(join(scratch.path, 'n1', 'node.json'), JSON.stringify(identity));
-  const { nodes } = plannedAndWritten(optionsFor(scratch.path));
-  const ports = nodes.map(({ configPath }) => readNodeConfig(configPath).listen.grpcPort);
-
-  expect(ports).toEqual([null, 7210, 7310]);
-});
-
 test("a user's additions to node.yaml stay, and the fields that up sets are overwritten (S1)", () => {
   using scratch = temporaryDirectory();
   const options = optionsFor(scratch.path, { tickMs: 200 });

@@ -53,24 +53,6 @@ test('what does not fit into a terminal is left out, whatever names and numbers 
   for (const line of lines) expect(line.length).toBeLessThanOrEqual(80);
 });
 
-test('each node shows its release, also the two that both report 0.1.0', () => {
-  const { problems: _problems, isTlsRequired: _isTlsRequired, ...oldest } = nodeStatus();
-  const nodes = [
-    { ...oldest, version: '0.1.0' },
-    { ...oldest, version: '0.1.0', problems: [], isTlsRequired: false },
-    { ...oldest, version: '0.1.0', problems: [] },
-    { ...oldest, version: '0.2.0', problems: [], isTlsRequired: true },
-  ].map((status) => ({ kind: 'reached' as const, id: status.node, status }));
-  const lines = renderStatus({ askedNode: 'n1', nodes }, { colours: false, nowMs }).split('\n');
-  expect(lines.map((line) => line.split(' ').at(-1))).toEqual([
-    'version',
-    '0.1.0a',
-    '0.1.0b',
-    '0.1.0b',
-    '0.2.0',
-  ]);
-});
-
 test('a follower that does not vote is shown with its kind of membership', () => {
   const words = [
     { memberKind: 'learner' as const },

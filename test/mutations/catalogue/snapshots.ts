@@ -22,21 +22,11 @@ function compacting(
   };
 }
 
-/** Format 3 is on, and no node keeps a standing snapshot. */
-const cloning = { isUpgraded: 1, isCloning: 1, hasSmallDisks: 0 };
+/** No node keeps a standing snapshot. */
+const cloning = { isCloning: 1, hasSmallDisks: 0 };
 
 /** Snapshots of MySQL, and what the log may lose for them. */
 export const snapshotMutations: readonly Mutation[] = [
-  {
-    id: 'compacted-past-the-snapshot',
-    rule: 'G10',
-    breaks: 'A node compacts what its server has applied, and could build no other.',
-    edits: [
-      { file: `${directory}/log-compactor.ts`, find: 'oldest ?? 0', replace: 'reachedIndex' },
-    ],
-    // From format 3 on, a node may do so.
-    ...compacting(['transfer'], { isUpgraded: 0 }),
-  },
   {
     id: 'compacted-before-the-sync',
     rule: 'G10',

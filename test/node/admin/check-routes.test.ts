@@ -21,10 +21,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map((server) => server.close()));
 });
 
-/**
- * Opens an admin port with this handler of comparisons. Null stands for version 0.1.0a, which has
- * none.
- */
+/** Opens an admin port with this handler of comparisons. A node without MySQL has none. */
 async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
   const port = await lowPort();
   const node: Partial<LocalMember> = { status: () => nodeStatus() };
@@ -98,17 +95,17 @@ test('a comparison request returns its result, or an error of the same kind', as
   });
 });
 
-test('the error names a node that does not know the request, or is unreachable', async () => {
-  const old = await serve(null);
-  await expect(peerAt(old).ask('hold', {})).rejects.toMatchObject({
+test('the error names a node that does not take the request, or is unreachable', async () => {
+  const witness = await serve(null);
+  await expect(peerAt(witness).ask('hold', {})).rejects.toMatchObject({
     kind: 'unreachable',
-    message: 'n2 runs an older version',
+    message: 'n2 answered with HTTP status 404',
   });
   await expect(peerAt(await lowPort()).ask('hold', {})).rejects.toMatchObject({
     kind: 'unreachable',
     message: expect.stringContaining('n2 does not answer'),
   });
-  await expect(printed(old)).rejects.toThrow('runs an older version');
+  await expect(printed(witness)).rejects.toThrow('runs an older version');
 });
 
 test('comparison requests need the password', async () => {

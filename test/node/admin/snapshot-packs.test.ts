@@ -27,10 +27,7 @@ const snapshot: SnapshotCopy = {
   read: (file, from) => Readable.from([utf8((Object.values(contents)[file] ?? '').slice(from))]),
 };
 
-test.each([
-  ['this version', (path: string) => path, 5],
-  ['version 0.1.0', (path: string) => path.replace(/&lastFile=\d+/, ''), 203],
-])('small files arrive intact from a node of %s', async (_, understood, requestCount) => {
+test('small files arrive intact, in few requests', async () => {
   const lender = { lend: () => snapshot, holdFor: () => undefined, mebibytesPerSecond: 100_000 };
   const http = Fastify({ forceCloseConnections: true }).get(
     '/snapshot',
@@ -40,7 +37,7 @@ test.each([
   let requests = 0;
   const get = async (path: string): Promise<AsyncIterable<Uint8Array>> => {
     requests += 1;
-    return (await fetch(address + understood(path))).body ?? new Blob([]).stream();
+    return (await fetch(address + path)).body ?? new Blob([]).stream();
   };
   try {
     const copy = await openRemoteCopy(snapshot.manifest, get, {
@@ -48,7 +45,7 @@ test.each([
       signal: new AbortController().signal,
     });
     await readWhole(copy);
-    expect(requests).toBe(requestCount);
+    expect(requests).toBe(5);
     const last = snapshot.manifest.files.length - 1;
     expect(String(await buffer(copy.read(last, 1)))).toBe('nd');
   } finally {

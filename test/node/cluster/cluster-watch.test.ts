@@ -113,7 +113,7 @@ test('periodic subscribers share the polls, and are not called more often when p
 });
 
 test('the reason for clients fits into an error, and keeps the cause', () => {
-  const problem = { code: 'other', nodes: ['n1'], advice: '', command: '' } as const;
+  const problem = { code: 'other', level: 'warn', nodes: ['n1'], advice: '', command: '' } as const;
   const summary = {
     areWritesPossible: false,
     since: null,

@@ -105,18 +105,6 @@ test.each(rules)(
   },
 );
 
-test('leadership stays where a suspect primary of version 0.4.0 has sent it for a priority', async () => {
-  const old = { mysql: { isSuspect: true } };
-  const inDoubt = { ...withData['in-doubt'], priority: 9 };
-  const leadsAfter = async (former: NodeChange) => {
-    const replica = { ...former, raft: { role: 'follower' } } as const;
-    return (await new ElectedNode('n2', clusterWith(replica, inDoubt)).lead('transfer'))[0];
-  };
-
-  expect([await leadsAfter(old), await leadsAfter(withData.suspect)]).toEqual(['n2', 'n1']);
-  expect(ranksIn(clusterWith(inDoubt, old)).get('n1')).toBe(0);
-});
-
 function switchover(own: NodeChange, followers: Followers) {
   const { nodes } = clusterWith(own, ...followers);
   const successor = chooseSuccessor(nodes, { self: 'n1', target: null, takeOverMsMax });

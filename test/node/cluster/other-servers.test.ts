@@ -16,13 +16,12 @@ function reached(id: string, mysql: Parameters<typeof nodeStatus>[0] = {}): Memb
   return { kind: 'reached', id, status: nodeStatus({ node: id, ...mysql }) };
 }
 
-test('all members with MySQL are listed, including unreachable ones and older versions', () => {
+test('all members with MySQL are listed, including unreachable ones', () => {
   const { raft } = nodeStatus();
   const peers = ['n2', 'n3', 'n4'].map((id) => ({ ...peer, id: nodeId(id) }));
   const witness = { ...peer, id: nodeId('n5'), kind: 'witness' } as const;
-  const older = nodeStatus({ node: 'n3', mysql: { role: 'rebuilding', appliedIndex: 0 } });
-  const { rebuild: _rebuild, standstill: _standstill, ...mysql } = older.mysql;
-  const status = JSON.parse(JSON.stringify({ ...older, mysql }));
+  const mysql = { role: 'rebuilding', rebuild: 'under-way', appliedIndex: 0 } as const;
+  const status = nodeStatus({ node: 'n3', mysql });
   const nodes: readonly MemberStatus[] = [
     reached('n1'),
     reached('n2'),
@@ -34,7 +33,7 @@ test('all members with MySQL are listed, including unreachable ones and older ve
   const others = otherServers(
     { askedNode: 'n1', nodes },
     { ...raft, peers: [...peers, witness] },
-    older.mysql.version,
+    status.mysql.version,
   );
 
   expect(others).toMatchObject([

@@ -45,10 +45,6 @@ test.each([
   },
 );
 
-test('a replica of version 0.1.0, which never measures its lag, still gets readers', () => {
-  expect(isFitForReads(serverHealthOf(nodeStatus()), 5000)).toBe(true);
-});
-
 test('a node has space for a snapshot only when it knows its free space and its data', () => {
   const disk = { freeBytes: 1e12, logBytes: 0, mysqlBytes: 1e9, fullInHours: null };
   const hasSpace = (freeBytes: number | null, known: typeof disk | null): boolean =>

@@ -1,4 +1,3 @@
-import { directoryFormats } from '../../../base/new-formats.ts';
 import { SeededRandom } from '../../../base/random.ts';
 import { defaultRaftTimings } from '../../../raft/index.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
@@ -127,11 +126,10 @@ export function drawClusterPlan(scenario: string, seed: number, overrides: PlanO
   return isFromTheStart ? fromTheStart(reviewed) : reviewed;
 }
 
-/** Most clusters have no standing snapshots. Some begin before `upgrade --finish`. */
+/** Most clusters have no standing snapshots. */
 export function withClones(plan: RunPlan, random: SeededRandom): RunPlan {
   const knobs = {
     ...plan.knobs,
-    isUpgraded: happens(random, 700) ? 1 : 0,
     isCloning: happens(random, 800) ? 1 : 0,
     hasSmallDisks: happens(random, 400) ? 1 : 0,
   };
@@ -267,7 +265,6 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     fragmentBytesMax: knobOf(plan, 'fragmentBytesMax') || 1_048_576,
     checkpointEntries: knobOf(plan, 'checkpointEntries'),
     snapshots: snapshotsOf(plan),
-    format: directoryFormats[knobOf(plan, 'isUpgraded') === 1 ? 'newest' : 'withJournal'],
     hasSmallDisks: hasSmallDisks(plan),
     hasSmallWitness: knobOf(plan, 'hasSmallDisks') === 1,
     diesWithParent: knobOf(plan, 'isOrphaning') === 0,
@@ -287,7 +284,7 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
 
 /** Only a cluster that clones can do with small disks. */
 function hasSmallDisks(plan: RunPlan): boolean {
-  const needed = ['hasSmallDisks', 'isUpgraded', 'isCloning'];
+  const needed = ['hasSmallDisks', 'isCloning'];
   return needed.every((knob) => knobOf(plan, knob) === 1) && knobOf(plan, 'hasWitness') === 0;
 }
 

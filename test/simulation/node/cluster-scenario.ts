@@ -485,10 +485,7 @@ class ClusterRun {
       nodeCount: plan.nodeCount,
       hasWitness: knobOf(plan, 'hasWitness') === 1,
       isCopyUnguarded: knobOf(plan, 'isCopyUnguarded') === 1,
-      mayGoWithoutSnapshots:
-        knobOf(plan, 'snapshotEveryBytes') > 0 &&
-        (knobOf(plan, 'isUpgraded') === 1 ||
-          plan.faults.some(({ kind }) => kind === 'upgrade-finished')),
+      mayGoWithoutSnapshots: knobOf(plan, 'snapshotEveryBytes') > 0,
       orchestration: orchestrationOf(plan),
       disk: diskOf(plan),
       settings: nodeSettingsOf(plan),

@@ -31,7 +31,6 @@ export function drawDeclaredPlan(seed: number, overrides: PlanOverrides): RunPla
     bootstrapMs: random.below(0, 4_000),
     fileDelayMsMax: pickFrom(random, [0, 5_000, 20_000, 60_000]),
     snapshotEveryBytes: pickFrom(random, [1, 5_000, 1_000_000_000]),
-    isUpgraded: 1,
     isCloning: 1,
     isThrifty: 1,
   };

@@ -64,7 +64,6 @@ export function drawLastCopyPlan(seed: number, overrides: PlanOverrides): RunPla
     snapshotEveryBytes: 1,
     snapshotsKept: 1,
     snapshotPieceMs: pickFrom(random, [5, 300]),
-    isUpgraded: 1,
     isCloning: 1,
   };
   const causes = lastCopyFaultKinds.filter((_, at) => at === seed % lastCopyFaultKinds.length);

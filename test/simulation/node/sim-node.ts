@@ -44,7 +44,7 @@ const importantEvents: ReadonlySet<string> = new Set([
 function isImportant(event: string): boolean {
   return (
     importantEvents.has(event) ||
-    /member|bootstrap|suspended|snapshot|clone|deleted|format/.test(event)
+    /member|bootstrap|suspended|snapshot|clone|deleted/.test(event)
   );
 }
 

@@ -21,8 +21,6 @@ export class SnapshotDisk {
   incoming: SnapshotManifest | null = null;
   /** The disk has no space for a second copy of the data. */
   isSmall = false;
-  /** The format of the data directory; null: the one with which the run begins. */
-  format: number | null = null;
   /** The snapshots whose files on this disk are corrupt. */
   damaged: readonly SnapshotManifest[] = [];
   /** Somebody removed or damaged snapshots here. */

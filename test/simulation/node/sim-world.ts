@@ -26,7 +26,6 @@ import { binlogFilesOf } from './binlog-access.ts';
 import type { CheckpointFile } from './checkpoint-file.ts';
 import type { Greetings } from './greetings.ts';
 import type { MysqldHost } from './mysqld-host.ts';
-import { writeDurably } from './sim-copy.ts';
 import { type DumpConnections, type DumpObserver, SimDump } from './sim-dump.ts';
 import { simExaminer } from './sim-examiner.ts';
 import { simReview } from './sim-review.ts';
@@ -63,8 +62,6 @@ export interface NodeSettings {
   /** Entries between two checkpoints of the ledger; 0 writes none. */
   readonly checkpointEntries: number;
   readonly snapshots: Partial<SnapshotLimits> & Pick<SimSnapshotStorageOptions, 'pieceMs'>;
-  /** The format of the data directories when the run begins. */
-  readonly format: number;
   /** No disk has space for a second copy of the data. */
   readonly hasSmallDisks: boolean;
   /** A witness has no space for more of the log than the other members need. */
@@ -139,13 +136,6 @@ export function simWorld(options: SimWorldOptions): World {
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
     freeBytes: () => Promise.resolve(settings.hasSmallWitness ? 0 : Number.MAX_SAFE_INTEGER),
-    directoryFormat: {
-      read: () => snapshotDisk.format ?? settings.format,
-      raise: (_, format) =>
-        writeDurably(process, () => {
-          snapshotDisk.format = format;
-        }),
-    },
     openLogStore: async (log, config) => openLogStore(options, config, log),
     ...raftOf(options),
     createServer: () =>

@@ -27,7 +27,6 @@ export function drawSitesPlan(seed: number, overrides: PlanOverrides): RunPlan {
     thinkMs: random.below(500, 1_500),
     hasWitness: Number(happens(random, 250)),
     eastPriority: pickFrom(random, [1, 10]),
-    isUpgraded: 1,
     isThrifty: 1,
   };
   const mixes = [['zone-transfer'], troubles.filter(() => seed % 4 !== 0 && happens(random, 400))];

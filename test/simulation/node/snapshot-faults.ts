@@ -25,9 +25,6 @@ const faultsByKind: FaultTable<SnapshotFaultContext> = {
 };
 
 const cloneFaultsByKind: FaultTable<SnapshotFaultContext> = {
-  'upgrade-finished': ({ machine: { node } }) => {
-    node?.process.enter(() => void node.adminPort?.switchFormats());
-  },
   'snapshot-ordered': ({ machine: { node } }) => {
     node?.process.enter(() => void node.adminPort?.takeSnapshot());
   },

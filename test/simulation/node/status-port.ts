@@ -98,11 +98,6 @@ export class StatusPort implements NodeAdmin {
     return this.#stopListening !== null && !this.#wire.process.isDead;
   }
 
-  /** Runs `binraft upgrade --finish` on this node. The others follow. */
-  async switchFormats(): Promise<void> {
-    await this.#options.local.formats?.switchOn();
-  }
-
   /** Simulates `POST /snapshot` from an operator. */
   async takeSnapshot(): Promise<void> {
     await this.#options.operations.takeSnapshot(null);

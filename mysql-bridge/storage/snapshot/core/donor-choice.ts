@@ -15,8 +15,6 @@ export interface SnapshotCriteria {
   /** The node whose server must have been copied; absent: any. */
   readonly takenBy?: string;
   readonly isTrusted: (snapshot: SnapshotLabel) => boolean;
-  /** Also accept an untrusted snapshot. No server may start from it, but the node can then vote. */
-  readonly acceptsUntrusted: boolean;
   /** The partly downloaded snapshot. */
   readonly partial: SnapshotLabel | null;
   /** Whether to wait for an unreachable member that may have the rest of that snapshot. */
@@ -25,8 +23,8 @@ export interface SnapshotCriteria {
 
 /**
  * Chooses a snapshot and its donor, or returns null if there is none now. It resumes a partial
- * download if it can. Otherwise it prefers a trusted snapshot, then a follower as the donor (the
- * leader's disk is busy with commits), then the newest.
+ * download if it can. Otherwise it prefers a follower as the donor (the leader's disk is busy with
+ * commits), then the newest.
  */
 export function chooseDonation(
   peers: readonly SnapshotPeer[],
@@ -37,10 +35,9 @@ export function chooseDonation(
     from <= snapshot.index &&
     snapshot.index <= to &&
     snapshot.takenBy === (criteria.takenBy ?? snapshot.takenBy) &&
-    (criteria.acceptsUntrusted || isTrusted(snapshot));
-  const rank = ({ donor, snapshot }: Donation): number =>
-    (isTrusted(snapshot) ? 0 : 2) +
-    (peers.some(({ id, reported }) => id === donor && reported?.isLeader) ? 1 : 0);
+    isTrusted(snapshot);
+  const rank = ({ donor }: Donation): number =>
+    peers.some(({ id, reported }) => id === donor && reported?.isLeader) ? 1 : 0;
   const offered = peers
     .flatMap(({ id, reported }) =>
       (reported?.snapshots.held ?? []).map((snapshot) => ({ donor: id, snapshot })),

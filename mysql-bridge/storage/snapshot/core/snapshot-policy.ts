@@ -8,14 +8,12 @@ const serversMin = 3;
 
 /** Whether a node keeps standing snapshots: always at least one from which its log continues. */
 export function keepsStandingSnapshots(facts: {
-  /** Format 3 is on, which allows a compacted log without a snapshot. */
-  readonly mayGoWithout: boolean;
   /** `snapshots.everyHours` or `snapshots.kept` is set. */
   readonly isAskedFor: boolean;
   /** The members that run MySQL, this node included. */
   readonly serverCount: number;
 }): boolean {
-  return !facts.mayGoWithout || facts.isAskedFor || facts.serverCount < serversMin;
+  return facts.isAskedFor || facts.serverCount < serversMin;
 }
 
 /** Returns why the server cannot be copied now, or null if it can. */

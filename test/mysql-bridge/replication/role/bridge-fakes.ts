@@ -446,7 +446,6 @@ export class FakeWorld {
   admin: FakeAdmin = new FakeAdmin(this.calls);
   intake: FakeIntake = new FakeIntake(this.calls);
   others: readonly RepairPeer[] = [];
-  switchFormatsOn: () => void = () => undefined;
 
   get parts(): BridgeParts {
     const { raft, server, ledger, gate, clock } = this;
@@ -458,11 +457,6 @@ export class FakeWorld {
       gate,
       clock,
       logger: silentLogger,
-      formats: {
-        whenOn: (listener) => {
-          this.switchFormatsOn = listener;
-        },
-      },
       newestStatement: () => this.newestStatement,
       compareAll: () => this.calls.make('compare-all'),
       connectAdmin: async () => {

@@ -61,19 +61,6 @@ test('a promotion proposes before it is writable, and opens the gate last', asyn
   ]);
 });
 
-test('the end of an upgrade gives a primary its settings again, and leaves a replica alone', async () => {
-  await using leading = await primary();
-  await using following = await replica();
-  const worlds = [leading.world, following.world];
-  for (const world of worlds) world.calls.taken();
-
-  for (const world of worlds) world.switchFormatsOn();
-  await settle();
-
-  const calls = worlds.map((world) => world.calls.taken());
-  expect(calls).toEqual([['flush-primary'], []]);
-});
-
 test('a promotion ends the sessions that its applier waits for, wherever they came from', async () => {
   await using node = await replica();
   node.world.admin.blocking = [{ connectionId: 7, user: 'root', object: 'TABLE.shop.orders' }];

@@ -270,10 +270,10 @@ test.each([
   const chosen = chosenOptions(options);
 
   expect(parsed(serverConfig(optionsWith(options))).get('innodb_strict_mode')).toBe('OFF');
-  expect(roleStatement('replica', chosen, { maySkipSyncs: true })).toContain(
+  expect(roleStatement('replica', chosen)).toContain(
     'GLOBAL innodb_strict_mode = OFF',
   );
-  expect(roleStatement('primary', chosen, { maySkipSyncs: true })).toContain(
+  expect(roleStatement('primary', chosen)).toContain(
     `GLOBAL innodb_strict_mode = ${strict}`,
   );
 });
@@ -307,17 +307,15 @@ test.each([
   expect(schedulerStatement(true, chosen)).toBe(`SET GLOBAL event_scheduler = ${state}`);
 });
 
-test.each<[boolean, Record<string, string>, number, number]>([
-  [false, {}, 1, 1],
-  [false, { innodb_flush_log_at_trx_commit: '2' }, 1, 1],
-  [true, {}, 2, 0],
-  [true, { innodb_flush_log_at_trx_commit: '2' }, 2, 0],
-  [true, { 'sync-binlog': '1' }, 2, 1],
-  [true, { sync_binlog: '1', innodb_flush_log_at_trx_commit: '1' }, 1, 1],
+test.each<[Record<string, string>, number, number]>([
+  [{}, 2, 0],
+  [{ innodb_flush_log_at_trx_commit: '2' }, 2, 0],
+  [{ 'sync-binlog': '1' }, 2, 1],
+  [{ sync_binlog: '1', innodb_flush_log_at_trx_commit: '1' }, 1, 1],
 ])(
-  'new formats %s, options %j: a primary has redo flush %i and sync_binlog %i',
-  (maySkipSyncs, options, redo, binlog) => {
-    expect(roleStatement('primary', chosenOptions(options), { maySkipSyncs })).toContain(
+  'options %j: a primary has redo flush %i and sync_binlog %i',
+  (options, redo, binlog) => {
+    expect(roleStatement('primary', chosenOptions(options))).toContain(
       `innodb_flush_log_at_trx_commit = ${redo}, GLOBAL sync_binlog = ${binlog},`,
     );
   },

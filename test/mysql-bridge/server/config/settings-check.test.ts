@@ -45,7 +45,7 @@ test.each([
   expect(faultNames({ ...primary, [name]: value }, 'primary')).toEqual([name]);
 });
 
-test('once the new formats are on, a primary need not sync, but must write its redo log', () => {
+test('a running primary need not sync, but must write its redo log', () => {
   const faultsWith = (flush: string): readonly string[] => {
     const changes = { ...primary, sync_binlog: '0', innodb_flush_log_at_trx_commit: flush };
     const facts = { variables: variablesWith(changes), version, maySkipSyncs: true };

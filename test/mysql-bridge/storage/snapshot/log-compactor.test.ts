@@ -47,7 +47,6 @@ function laggingNode(lag: number, { isHeldLogFixed = true, space = 1e12, tables 
       pollMs: 5000,
     },
     installation: { version: '9.7.4' },
-    formats: { areOn: true },
     raft: {
       get status() {
         const membership = { incoming: Array(3).fill({ kind: 'voter' }) };

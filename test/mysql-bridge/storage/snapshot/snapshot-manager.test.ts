@@ -106,7 +106,6 @@ async function managerOf(directory: string, how: { copies: 'at once' | 'never' }
       },
     },
     onDamage: () => undefined,
-    formats: { areOn: true },
     installation: { version: '9.7.4' },
     connect: () =>
       new SqlConnection(

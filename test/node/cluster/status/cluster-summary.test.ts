@@ -298,10 +298,10 @@ test.each<{
     problems: ['other-secret n3'],
   },
   {
-    what: 'a node was removed, and one of an earlier version complains',
+    what: 'a node was removed, and one has a problem',
     members: [
       leader('n1', ['n2']),
-      node('n2', { mysql: { health: 'degraded', complaints: ['its disk is slow'] } }),
+      node('n2', { problems: [{ code: 'other', text: 'its disk is slow' }] }),
       node('n3', { raft: { isRemoved: true, memberKind: null } }),
     ],
     isPossible: true,

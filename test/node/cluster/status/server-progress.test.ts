@@ -49,7 +49,7 @@ test.each([
   ['hangs in its start', false, node({ phase: 'starting', stalledSeconds: 30 })],
   ['is started again and again', false, { ...node({ phase: 'starting', seconds: 1 }), ...failing }],
   ['is busy with a reader that blocks it', false, node({}, { heldBy: 'a session' })],
-  ['is of an earlier version, and applies nothing', false, nodeStatus()],
+  ['reports no activity, and applies nothing', false, nodeStatus()],
 ])('a server that %s makes progress: %s', (_what, expected, status) => {
   const progress = new NodeProgress();
   progress.hasAdvanced(status, 100);

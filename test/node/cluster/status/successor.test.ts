@@ -40,7 +40,7 @@ test('a node whose server does not run cannot take over', () => {
   expect(choose([starting], 'n2')).toMatchObject({ reason: expect.stringContaining('starting') });
 });
 
-test('a node that does not answer, or is of an earlier version, is left to Raft', () => {
+test('a node that does not answer, or reports no lag, is left to Raft', () => {
   const gone: MemberStatus = { kind: 'unreachable', id: 'n2', address: 'n2:7105', reason: '' };
   expect(choose([gone], 'n2')).toEqual({ kind: 'ready', target: 'n2' });
   expect(choose([member('n3')], 'n3')).toEqual({ kind: 'ready', target: 'n3' });

@@ -71,7 +71,7 @@ test('a node is asked only if it has new events, and passes on those of a third 
     hasLeft: () => false,
     link: { send } as unknown as ClusterLink,
   });
-  // n3 runs version 0.1.0, whose status has no cursor.
+  // n3 keeps no history, so its status has no cursor.
   const statuses = [{ ...nodeStatus(), historyCursor: second.cursor }, nodeStatus({ node: 'n3' })];
   for (let polls = 0; polls < 3; polls += 1) {
     exchange.update(statuses);

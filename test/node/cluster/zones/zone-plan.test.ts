@@ -73,12 +73,6 @@ test.each<[string, string, Changes]>([
   expect(textOf(planFor(layout, changes))).toContain(text);
 });
 
-test('a transfer is refused while a node runs an earlier version', () => {
-  const view = new ClusterView(clusterWith({ zone: 'e', zones: [] }, { zone: 'w' }));
-
-  expect(textOf(planZoneTransfer(view, 'w'))).toMatch(/^refused: n2 runs an earlier version/);
-});
-
 test.each<[string, string, Changes]>([
   ['only n4 will vote, so no voter may fail', 'e e e w-', {}],
   ['the loss of zone w will stop writes', 'e x w w- w-', {}],

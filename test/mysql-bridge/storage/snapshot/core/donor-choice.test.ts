@@ -24,18 +24,11 @@ test.each<[string, SnapshotPeer, Partial<SnapshotCriteria>, string | null]>([
   ['nothing while its donor may return', away, { partial: label(20) }, null],
   ['another one when it does not', away, { partial: label(20), waitsForDonor: false }, 'n1 30'],
   ['no suspect one for a server', follower, { isTrusted: () => false }, null],
-  [
-    'a suspect one for the log',
-    follower,
-    { isTrusted: () => false, acceptsUntrusted: true },
-    'n2 20',
-  ],
 ])('a node fetches %s', (_, other, request, chosen) => {
   const usual = {
     from: 0,
     to: 50,
     isTrusted: () => true,
-    acceptsUntrusted: false,
     partial: null,
     waitsForDonor: true,
   };

@@ -24,11 +24,10 @@ test('a server that is being rebuilt is not worth a copy', () => {
 
 test.each([
   [{}, false],
-  [{ mayGoWithout: false }, true],
   [{ isAskedFor: true }, true],
   [{ serverCount: 2 }, true],
 ])('with %j a node keeps standing snapshots: %s', (facts, isStanding) => {
-  const usual = { mayGoWithout: true, isAskedFor: false, serverCount: 3 };
+  const usual = { isAskedFor: false, serverCount: 3 };
 
   expect(keepsStandingSnapshots({ ...usual, ...facts })).toBe(isStanding);
 });
