@@ -5,8 +5,7 @@ const table = crcTable(0x82f6_3b78);
 
 /**
  * CRC-32C of the bytes from `start` up to `end`, continuing from `previous`. Unlike CRC-32 it has a
- * Hamming distance of 4 up to 256 MiB, which is why storage formats use it. Node does not provide
- * it, and the library uses the processor's instruction.
+ * Hamming distance of 4 up to 256 MiB, which is why storage formats use it.
  */
 export function crc32c(
   bytes: Uint8Array,

@@ -37,8 +37,8 @@ function through(chunks: Chunks, decoder: Duplex): Chunks {
 }
 
 /**
- * Node's decoder may stop silently after one frame, so each frame gets a decoder of its own. The
- * layout of frames is in RFC 8878, section 3.1.
+ * Node's decoder silently accepts other data after a frame, and a file that ends within the magic
+ * number of the next. So the frames are cut here, by their layout in RFC 8878, section 3.1.
  */
 async function* zstdFrames(input: ByteStream): AsyncGenerator<Uint8Array> {
   while ((await input.peek(1)).length > 0) {
