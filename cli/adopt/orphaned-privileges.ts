@@ -1,3 +1,4 @@
+import { splitAccount } from '../../base/account-name.ts';
 import { grantTables } from '../../mysql-bridge/formats/sql/grant-tables.ts';
 import type { OldAccount } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
@@ -12,7 +13,10 @@ export async function noteOrphanedPrivileges(
   accounts: readonly OldAccount[],
   findings: FindingList,
 ): Promise<void> {
-  const keyOf = (name: string): string => name.replace(/@[^@]*$/, (host) => host.toLowerCase());
+  const keyOf = (name: string): string => {
+    const { user, host } = splitAccount(name);
+    return `${user}@${host.toLowerCase()}`;
+  };
   const known = new Set(accounts.map(({ name }) => keyOf(name)));
   for (const [table, owner] of [...grantTables, grantedRoles])
     for (const { name } of await run(`SELECT DISTINCT ${owner} AS name FROM mysql.${table}`))

@@ -1,3 +1,4 @@
+import { splitAccount } from '../../base/account-name.ts';
 import { accountsFor, localhost } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
 import { routeLogin } from '../../proxy/core/login/login-route.ts';
 import {
@@ -63,7 +64,7 @@ export function hostFindings(
   addresses: SeenAddresses,
 ): readonly ImportFinding[] {
   return names.flatMap((what): ImportFinding[] => {
-    const host = what.slice(what.lastIndexOf('@') + 1);
+    const { host } = splitAccount(what);
     const why = isOutOfReach(host, 'any')
       ? 'nobody can log in, because the cluster resolves no host names; use RENAME USER with an address'
       : 'nobody can log in until you set mysql.clientAddresses: true on all nodes';

@@ -1,3 +1,4 @@
+import { splitAccount } from '../../base/account-name.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -97,11 +98,9 @@ export class ConsumerLogins {
     });
     const stopTimer = after(clock, waitMs, () => void connection.close());
     const answer = await connection.query(identitySql).finally(stopTimer);
-    const [account, ...roles] = (answer.kind === 'rows' ? answer.rows : []).map(([, hex]) => {
-      const name = Buffer.from(hex ?? '', 'hex').toString();
-      const at = name.lastIndexOf('@');
-      return { user: name.slice(0, at), host: name.slice(at + 1) };
-    });
+    const [account, ...roles] = (answer.kind === 'rows' ? answer.rows : []).map(([, hex]) =>
+      splitAccount(Buffer.from(hex ?? '', 'hex').toString()),
+    );
     if (account === undefined) throw new Error('the server has not named the account');
     return { ...account, roles };
   }

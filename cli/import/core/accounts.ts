@@ -1,3 +1,4 @@
+import { splitAccount } from '../../../base/account-name.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import type { ImportFinding } from './findings.ts';
 import { changeGrants, type GrantTargets } from './grants.ts';
@@ -234,11 +235,10 @@ function withHost(name: string): string {
 
 /** For an account in the form `user@host`. */
 export function userOf(name: string): string {
-  return name.slice(0, name.lastIndexOf('@'));
+  return splitAccount(name).user;
 }
 
 export function quotedAccount(name: string): string {
-  const at = name.lastIndexOf('@');
-  const parts = [name.slice(0, at), name.slice(at + 1) || '%'];
-  return parts.map(quoteName).join('@');
+  const { user, host } = splitAccount(name);
+  return [user, host || '%'].map(quoteName).join('@');
 }

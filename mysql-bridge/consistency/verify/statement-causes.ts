@@ -1,3 +1,4 @@
+import { splitAccount } from '../../../base/account-name.ts';
 import type { CheckDifference } from '../compare/check-report.ts';
 import { usersOf } from '../compare/core/account-mentions.ts';
 import { joinMentions, type Mentions, mentionTest, wordsOf } from '../compare/core/mentions.ts';
@@ -14,7 +15,7 @@ export function canHaveCaused(run: StatementRun, difference: CheckDifference): b
   if (run.hasDecision) return true;
   if (kind === 'account') {
     // MySQL may have logged the name in another character set.
-    const user = name.slice(0, name.lastIndexOf('@'));
+    const { user } = splitAccount(name);
     return definitions.hasAccounts && mentionTest({ ...definitions, hasUndecoded: true })(user);
   }
   if (!mentionTest(definitions)(name)) return false;

@@ -1,4 +1,5 @@
 import { escapeId, escape as quote } from 'mysql2';
+import { splitAccount } from '../../../base/account-name.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { cutoverComment } from '../../consumers/way-back.ts';
 import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
@@ -99,8 +100,8 @@ export class EventCatalog {
    * is named, and the session takes the event's character sets; mysql2 then encodes in those.
    */
   async setStatus(event: ScheduledEvent, status: 'ENABLED' | 'DISABLED'): Promise<void> {
-    const at = event.definer.lastIndexOf('@');
-    const definer = [event.definer.slice(0, at), event.definer.slice(at + 1)].map(quotedName);
+    const { user, host } = splitAccount(event.definer);
+    const definer = [user, host].map(quotedName);
     const name = [event.schema, event.name].map(quotedName);
     const clause = status === 'ENABLED' ? 'ENABLE' : 'DISABLE';
     const tracked = unknownToDriver.test(event.clientCharacterSet) ? '' : 'character_set_client';

@@ -1,3 +1,4 @@
+import { splitAccount } from '../../../base/account-name.ts';
 import { accountsFor } from '../../formats/protocol/account-hosts.ts';
 import { usersConditionSql } from '../../server/accounts/users-condition.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
@@ -39,7 +40,7 @@ export async function readAllowedSenders(
     .split(',')
     .map((role) => role.trim().replaceAll(/[`'"]/g, ''))
     .flatMap((role) => (role === '' ? [] : [role, `${role}@%`]));
-  const roleUsers = rolesOfAll.map((role) => role.replace(/@[^@]*$/, ''));
+  const roleUsers = rolesOfAll.map((role) => splitAccount(role).user);
   const condition = await usersConditionSql(query, [...users, '', ...roleUsers]);
   const accounts = (await query(accountsSql(condition))).map((row) => ({
     user: String(row['user']),

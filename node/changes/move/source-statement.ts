@@ -1,3 +1,4 @@
+import { splitAccount } from '../../../base/account-name.ts';
 import { concatBytes, utf8 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import type { SourceDialect } from '../../../mysql-bridge/consumers/way-back.ts';
@@ -77,8 +78,8 @@ function withSourceDefiner(
 }
 
 function partsOf(account: string): readonly string[] {
-  const at = account.lastIndexOf('@');
-  return [account.slice(0, at), account.slice(at + 1)];
+  const { user, host } = splitAccount(account);
+  return [user, host];
 }
 
 function written(account: string): string {
