@@ -2,7 +2,7 @@ import type { MemberRequest } from '../../node/cluster/member-change.ts';
 import { type ClusterSummary, summarize } from '../../node/cluster/status/cluster-summary.ts';
 import { ClusterView } from '../../node/cluster/status/cluster-view.ts';
 import { drainRefusal } from '../../node/cluster/status/drain-refusal.ts';
-import { type ClusterStatus } from '../../node/cluster/status/node-status.ts';
+import type { ClusterStatus } from '../../node/cluster/status/node-status.ts';
 import { hasLastServer, withoutMember } from '../../node/cluster/status/without-member.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';
 import {
@@ -117,4 +117,3 @@ function removalOf(cluster: ClusterStatus, node: string): MemberRequest {
   if (leader === null) return { kind: 'remove', node };
   return { kind: 'remove', node, ifMembershipIndex: leader.raft.membershipIndex };
 }
-

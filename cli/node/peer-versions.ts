@@ -44,7 +44,8 @@ export function peerFaults(
   const statuses = peers.flatMap(({ reply }) => (reply.kind === 'answered' ? [reply.answer] : []));
   // All nodes follow the newest format that any has, and cannot go back from it. So this node must
   // not be the first one to have it.
-  const isFirst = ownFormat !== newest && !statuses.some(({ format }) => format?.current === newest);
+  const isFirst =
+    ownFormat !== newest && !statuses.some(({ format }) => format?.current === newest);
   return peers.flatMap(({ id, reply }) => {
     if (reply.kind !== 'answered') {
       // Beside a newer directory, this is some other program, and must not keep the node down.

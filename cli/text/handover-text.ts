@@ -18,8 +18,6 @@ function sessionLines({ moved, ended, moving, uncountedNodes }: MovedSessions): 
   if (ended > 0)
     lines.push('The logs of the nodes name each ended session under session-not-moved.');
   for (const node of uncountedNodes)
-    lines.push(
-      `The clients of ${node} are not counted, because it does not answer.`,
-    );
+    lines.push(`The clients of ${node} are not counted, because it does not answer.`);
   return lines;
 }

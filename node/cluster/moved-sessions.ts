@@ -23,8 +23,7 @@ export async function awaitMoves(
   const untilMs = clock.monotonicMs() + reportWaitMs;
   // A single poll could miss a session that is between two nodes.
   let wasStill = reachedOf({ nodes: before }).every(
-    ({ proxy }) =>
-      proxy.readWriteSessions + proxy.readOnlySessions === 0,
+    ({ proxy }) => proxy.readWriteSessions + proxy.readOnlySessions === 0,
   );
   for (;;) {
     const sessions = movesBetween(before, (await peers.status()).nodes);
@@ -40,8 +39,7 @@ export function movesBetween(before: Nodes, after: Nodes): MovedSessions {
   const uncounted = new Set(after.map(({ id }) => id));
   for (const { node, pid, proxy } of reachedOf({ nodes: after })) {
     const first = reachedOf({ nodes: before }).find((status) => status.node === node);
-    if (first?.pid !== pid)
-      continue;
+    if (first?.pid !== pid) continue;
     total.moved += proxy.moves.moved - first.proxy.moves.moved;
     total.ended += proxy.moves.ended - first.proxy.moves.ended;
     total.moving += proxy.moves.moving;

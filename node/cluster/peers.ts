@@ -205,7 +205,8 @@ export class Peers {
     const { id } = peer;
     const reply = await this.#options.link.send(peer, { kind }, { timeoutMs });
     const address = addressText(peer.host, peer.adminPort);
-    if (reply.kind !== 'answered') return { kind: 'unreachable', id, address, reason: reply.reason };
+    if (reply.kind !== 'answered')
+      return { kind: 'unreachable', id, address, reason: reply.reason };
     const fault = kind === 'status' ? versionFault(reply.answer as NodeStatus) : null;
     if (fault !== null) return { kind: 'unreachable', id, address, reason: `${fault}; upgrade it` };
     return { kind: 'reached', id, report: reply.answer as NodeAnswers[Kind] };

@@ -1,5 +1,5 @@
 import { isJoint, isVoting, isWithoutState, type Member } from '../../../raft/core/membership.ts';
-import { type ClusterView } from '../status/cluster-view.ts';
+import type { ClusterView } from '../status/cluster-view.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { candidatesOf, defaultPriority, rankCandidates } from '../status/rank.ts';
 import { takeOverObstacle } from '../status/switchover-obstacle.ts';

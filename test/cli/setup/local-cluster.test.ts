@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import {
   existsSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,

@@ -157,3 +157,31 @@ test('a removal that was assessed for other members is refused', async () => {
   expect(report).toMatchObject({ outcome: 'refused', isOutdated: true });
   expect(planes.steps).toEqual([]);
 });
+
+test('a member that is older than 0.7.0 counts as unreachable, and is named', async () => {
+  const planes = new Planes({}, {}, { version: '0.6.0' });
+
+  const { nodes } = await planes.peers('n1').status({ mayRelay: true });
+
+  expect(nodes.map(({ kind }) => kind)).toEqual(['reached', 'reached', 'unreachable']);
+  expect(nodes[2]).toMatchObject({
+    reason: 'n3 runs binraft 0.6.0, which is older than 0.7.0; upgrade it',
+  });
+});
+
+test('an upgrade is finished when all members answer with one version', async () => {
+  const mixed = new Planes({ version: '0.8.0' }, { version: '0.8.0' }, { version: '0.7.0' });
+  const upgraded = new Planes({}, {}, {});
+  const finish = (planes: Planes) => planes.operations('n1').finishUpgrade();
+
+  expect(await finish(mixed)).toEqual({
+    outcome: 'refused',
+    reason: 'n3 runs version 0.7.0, and n1 runs 0.8.0',
+  });
+  expect(await finish(upgraded)).toEqual({ outcome: 'finished', reason: 'n1, n2, n3' });
+  upgraded.cutLinks.add('n1 n2');
+  expect(await finish(upgraded)).toEqual({
+    outcome: 'refused',
+    reason: 'n2 is unreachable (no answer in time)',
+  });
+});

@@ -43,8 +43,7 @@ const importantEvents: ReadonlySet<string> = new Set([
 
 function isImportant(event: string): boolean {
   return (
-    importantEvents.has(event) ||
-    /member|bootstrap|suspended|snapshot|clone|deleted/.test(event)
+    importantEvents.has(event) || /member|bootstrap|suspended|snapshot|clone|deleted/.test(event)
   );
 }
 

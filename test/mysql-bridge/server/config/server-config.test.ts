@@ -270,12 +270,8 @@ test.each([
   const chosen = chosenOptions(options);
 
   expect(parsed(serverConfig(optionsWith(options))).get('innodb_strict_mode')).toBe('OFF');
-  expect(roleStatement('replica', chosen)).toContain(
-    'GLOBAL innodb_strict_mode = OFF',
-  );
-  expect(roleStatement('primary', chosen)).toContain(
-    `GLOBAL innodb_strict_mode = ${strict}`,
-  );
+  expect(roleStatement('replica', chosen)).toContain('GLOBAL innodb_strict_mode = OFF');
+  expect(roleStatement('primary', chosen)).toContain(`GLOBAL innodb_strict_mode = ${strict}`);
 });
 
 test('servers are given the parts of the mode ANSI', () => {
@@ -312,14 +308,11 @@ test.each<[Record<string, string>, number, number]>([
   [{ innodb_flush_log_at_trx_commit: '2' }, 2, 0],
   [{ 'sync-binlog': '1' }, 2, 1],
   [{ sync_binlog: '1', innodb_flush_log_at_trx_commit: '1' }, 1, 1],
-])(
-  'options %j: a primary has redo flush %i and sync_binlog %i',
-  (options, redo, binlog) => {
-    expect(roleStatement('primary', chosenOptions(options))).toContain(
-      `innodb_flush_log_at_trx_commit = ${redo}, GLOBAL sync_binlog = ${binlog},`,
-    );
-  },
-);
+])('options %j: a primary has redo flush %i and sync_binlog %i', (options, redo, binlog) => {
+  expect(roleStatement('primary', chosenOptions(options))).toContain(
+    `innodb_flush_log_at_trx_commit = ${redo}, GLOBAL sync_binlog = ${binlog},`,
+  );
+});
 
 test('the redo log is sized by the option that the version knows, and only if asked', () => {
   const redoOf = (version: MySqlVersion, tuning: { redoLogBytes?: number }) =>
