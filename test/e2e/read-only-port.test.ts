@@ -395,7 +395,7 @@ test('in a switchover, read-only sessions move with their state, and still canno
   for (const target of [first, second, leader]) {
     const report = await cluster.transfer(target.id);
 
-    expect(report).toMatchObject({ outcome: 'handed-over', sessions: { ended: 0 } });
+    expect(report, report.reason).toMatchObject({ outcome: 'handed-over', sessions: { ended: 0 } });
     for (const [at, reader] of readers.entries()) {
       expect((await reader.execute(state, [7]))[0]).toEqual([{ state: `moving ${at} +03:00 7` }]);
       expect(await answerTo(reader, 'DELETE FROM t')).toContain('read-only');
