@@ -75,6 +75,9 @@ async function moveIntoPlace(
 ): Promise<MySqlInstallation> {
   const { cacheDirectory, machine } = options;
   const { tree, version } = fetched;
+  // A process that does not see the lock may have finished first, and be running its tree.
+  const rival = await newestFetchedTree(cacheDirectory, machine.architecture);
+  if (rival !== null) return rival;
   const packages = fetched.plan.map(({ digest, fileName }) => `${digest} ${fileName}`);
   await writeManifest(tree, { version, architecture: machine.architecture, packages });
   const destination = join(

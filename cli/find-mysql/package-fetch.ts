@@ -7,6 +7,7 @@ import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
 import { poll } from '../../base/poll.ts';
+import { sizeText } from '../../base/size-text.ts';
 import { MySqlServerError } from '../../mysql-bridge/server/errors.ts';
 import { type HostSystem, pathExists } from '../../mysql-bridge/server/machine.ts';
 import {
@@ -23,7 +24,7 @@ import {
   type PlannedPackage,
   parsePlan,
 } from './apt-plan.ts';
-import { withLockFile } from './lock-file.ts';
+import { lockCache } from './cache-lock.ts';
 
 /** The progress of a fetch: in bytes while downloading, and in packages while unpacking. */
 export interface FetchProgress {
@@ -68,17 +69,16 @@ export async function fetchOnce<Result>(
 ): Promise<Result> {
   const { directory } = steps;
   makeDirectory(directory);
-  return await withLockFile({ ...options, path: join(directory, 'fetch.lock') }, async () => {
-    const earlier = await steps.earlier();
-    if (earlier !== null) return earlier;
-    await removeAbandoned(directory, options.clock);
-    const work = await mkdtemp(join(directory, '.fetching-'));
-    try {
-      return await steps.fetch(new PackageFetch(options, work));
-    } finally {
-      await rm(work, { recursive: true, force: true });
-    }
-  });
+  await using _lock = await lockCache(directory, 'fetch', options);
+  const earlier = await steps.earlier();
+  if (earlier !== null) return earlier;
+  await removeAbandoned(directory, options.clock);
+  const work = await mkdtemp(join(directory, '.fetching-'));
+  try {
+    return await steps.fetch(new PackageFetch(options, work));
+  } finally {
+    await rm(work, { recursive: true, force: true });
+  }
 }
 
 /**
@@ -196,8 +196,8 @@ export class PackageFetch {
     if (freeBytes >= needed) return;
     throw new FatalError(
       'DISK_FULL',
-      `${this.#options.cacheDirectory} has ${inMegabytes(freeBytes)} free, fetching packages needs ` +
-        `${inMegabytes(needed)}; free some space or set another cache directory`,
+      `${this.#options.cacheDirectory} has ${sizeText(freeBytes)} free, fetching packages needs ` +
+        `${sizeText(needed)}; free some space or set another cache directory`,
     );
   }
 
@@ -286,10 +286,6 @@ function requireSuccess(result: ProgramResult, what: string): void {
 
 function totalBytes(plan: readonly PlannedPackage[]): number {
   return plan.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-function inMegabytes(bytes: number): string {
-  return `${Math.ceil(bytes / 1_000_000)} MB`;
 }
 
 async function bytesIn(directory: string): Promise<number> {

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { SystemClock } from '../../base/clock.ts';
-import { withLockFile } from '../../cli/find-mysql/lock-file.ts';
+import { lockCache } from '../../cli/find-mysql/cache-lock.ts';
 import { pathExists } from '../../mysql-bridge/server/machine.ts';
 
 /** Returns the directory of this name, which the first test on a machine lets `fill` fill. */
@@ -14,17 +14,19 @@ export async function cachedDirectory(
   await mkdir(cache, { recursive: true });
   const location = join(cache, name);
   if (await pathExists(location)) return location;
-  return await withLockFile({ path: `${location}.lock`, clock: new SystemClock() }, async () => {
-    if (await pathExists(location)) return location;
-    const draft = await mkdtemp(`${location}-`);
-    try {
-      const directory = join(draft, 'server');
-      await mkdir(directory);
-      await fill(directory);
-      await rename(directory, location);
-      return location;
-    } finally {
-      await rm(draft, { recursive: true, force: true });
-    }
-  });
+  await using _lock = await lockCache(cache, name, { clock: new SystemClock() });
+  if (await pathExists(location)) return location;
+  const draft = await mkdtemp(`${location}-`);
+  try {
+    const directory = join(draft, 'server');
+    await mkdir(directory);
+    await fill(directory);
+    await rename(directory, location).catch(async (thrown: unknown) => {
+      // A test in another network namespace does not see the lock, and may have finished first.
+      if (!(await pathExists(location))) throw thrown;
+    });
+    return location;
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
 }

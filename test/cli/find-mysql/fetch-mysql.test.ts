@@ -1,3 +1,4 @@
+import { existsSync, renameSync, statSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -113,6 +114,24 @@ test('two concurrent fetches share one download', async () => {
 
   expect(left).toEqual(right);
   expect((await readFile(calls, 'utf8')).match(/--download-only/g)).toHaveLength(1);
+});
+
+test('a fetch keeps the tree that a process in another container has finished meanwhile', async () => {
+  await using directory = await temporaryDirectory();
+  await installFakes(directory.path);
+  const other = join(directory.path, 'other');
+  await fetchMySql(optionsIn(other));
+  const [name = ''] = await readdir(join(other, 'cache/mysql'));
+  const rivalTree = join(other, 'cache/mysql', name);
+  const place = join(directory.path, 'cache/mysql', name);
+  const { ino } = statSync(rivalTree);
+
+  const onProgress = (): void => {
+    if (existsSync(rivalTree)) renameSync(rivalTree, place);
+  };
+  await fetchMySql(optionsIn(directory.path, { onProgress }));
+
+  expect(statSync(place).ino).toBe(ino);
 });
 
 test.each([
