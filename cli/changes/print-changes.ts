@@ -2,8 +2,12 @@ import type { Writable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { visibleLine } from '../../base/visible-text.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { ChangeBatch } from '../../node/changes/batcher.ts';
 import { type ConsumerRequest, streamChanges } from '../../node/changes/change-stream.ts';
+import { ChangesError } from '../../node/changes/errors.ts';
+import { stalePasswordAdvice } from '../client/administrator.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { ChangesSink } from './changes-sink.ts';
 import { CommandSink } from './command-sink.ts';
@@ -63,13 +67,22 @@ export async function printChanges(options: PrintChangesOptions, shell: PrintShe
   } catch (thrown) {
     // The reader has not handled what was still in the pipe, so no cursor is known to be right.
     if (codeOf(thrown) === 'EPIPE') confirmed = null;
-    else if (!shell.signal.aborted) throw thrown;
+    else if (!shell.signal.aborted) throw options.account === null ? withAdvice(thrown) : thrown;
   } finally {
     leave.abort();
     batches.return().catch(() => undefined);
     if (confirmed !== null && file === null)
       notices.line(`To continue from here, give --after ${confirmed}`);
   }
+}
+
+/** The operator gave no password, and may not know where a refused one came from. */
+function withAdvice(thrown: unknown): unknown {
+  if (!(thrown instanceof ChangesError)) return thrown;
+  const { code, message, cause } = thrown;
+  const isRefused =
+    codeOf(cause) === 'MYSQL_ACCESS_DENIED' || errorNumber(cause) === ErrorNumber.accessDenied;
+  return isRefused ? new ChangesError(code, `${message}. ${stalePasswordAdvice}`, cause) : thrown;
 }
 
 async function sinkFor(

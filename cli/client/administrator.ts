@@ -25,6 +25,10 @@ export function basicAuthorization(user: string, password: string): string {
   return `Basic ${Buffer.from(`${user}:${password}`, 'utf8').toString('base64')}`;
 }
 
+/** For a refused login with the password from a node's file. */
+export const stalePasswordAdvice =
+  "If SQL has changed its password, write the new one into the node's password file, or give --password-file";
+
 /** The node of this host, which says where the cluster secret is. */
 export type NodeOfThisHost = Pick<NodeStatus, 'node' | 'clusterId' | 'files'>;
 

@@ -4,6 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { lockConflicts } from '../../mysql-bridge/formats/protocol/error-classes.ts';
 import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
+import { stalePasswordAdvice } from '../client/administrator.ts';
 import { errorNumber } from '../scratch/sql-target.ts';
 import {
   connectToCluster,
@@ -98,9 +99,7 @@ export class ClusterSession implements Disposable {
       if (thrown instanceof ImportError) throw thrown;
       const { user, host, port } = this.#target;
       const advice =
-        errorNumber(thrown) === ErrorNumber.accessDenied
-          ? ". If SQL has changed its password, write the new one into the node's password file, or give --password-file"
-          : '';
+        errorNumber(thrown) === ErrorNumber.accessDenied ? `. ${stalePasswordAdvice}` : '';
       const message = `cannot write as ${user} at ${addressText(host, port)}: ${messageOf(thrown)}${advice}`;
       throw new ImportError('IMPORT_INTERRUPTED', message, thrown);
     }
