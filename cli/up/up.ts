@@ -3,13 +3,11 @@ import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { ProgressDeadline } from '../../base/progress-deadline.ts';
-import { quoteForShell } from '../../base/shell-quote.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { witnessRole } from '../../node/cluster/status/cluster-summary.ts';
 import { type ClusterStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
 import { NodeProgress } from '../../node/cluster/status/server-progress.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
-import { readPassword } from '../../node/config/secret-files.ts';
 import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
@@ -32,6 +30,7 @@ import { ownCommand } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { type Cell, renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { appLogin } from './app-login.ts';
 import { writeClientScript } from './client-script.ts';
 import { NodeChild } from './node-child.ts';
 import { verifyText } from './ready-notice.ts';
@@ -98,7 +97,10 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
         failure.promise,
       ]);
       stages.end();
-      if (status !== null) announce(cluster, access, terminal, status);
+      if (status !== null) {
+        const login = await appLogin(cluster, status, clock);
+        announce(cluster, { ...access, login }, terminal, status);
+      }
       await Promise.race([aborted(signal), failure.promise]);
     } finally {
       failure.promise.catch(() => undefined);
@@ -213,7 +215,11 @@ function isServing(cluster: ClusterStatus): boolean {
 
 function announce(
   cluster: LocalCluster,
-  access: { readonly clientCommand: string; readonly authorityPath: string },
+  access: {
+    readonly clientCommand: string;
+    readonly login: string;
+    readonly authorityPath: string;
+  },
   terminal: Terminal,
   status: ClusterStatus,
 ): void {
@@ -242,7 +248,6 @@ function announce(
     ];
   });
   const [first] = cluster.nodes;
-  const password = readPassword(cluster.appPasswordPath);
   terminal.line('');
   terminal.line(renderTable(headers, rows, { colours: terminal.hasColours }));
   terminal.line('');
@@ -251,8 +256,7 @@ function announce(
   );
   terminal.line('');
   const options = `--host=${loopback} --port=${first?.ports.readWrite ?? 0}`;
-  const login = `--user=app --password=${quoteForShell(password)}`;
-  terminal.line(`  ${access.clientCommand} ${options} ${login}`);
+  terminal.line(`  ${access.clientCommand} ${options} ${access.login}`);
   terminal.line('');
   terminal.line(`The web page of the cluster is at http://${loopback}:${first?.ports.admin ?? 0}/`);
   terminal.line(verifyText(access.authorityPath));

@@ -19,6 +19,7 @@ import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually, until } from '../support/eventually.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 
 const basePort = basePortOf('up');
@@ -179,6 +180,28 @@ test('a cluster is used, refused to others, stopped, and starts again with its d
   await cluster.killEverything();
   await cluster.up();
   await expectRow(cluster);
+});
+
+test('up prints no login that SQL has taken away, and changes names a stale password file', async () => {
+  await using cluster = await BinraftCluster.start({ basePort, directory: data(), nodeCount: 1 });
+  const restartAfter = async (sql: string): Promise<string> => {
+    {
+      await using root = await connectRoot(cluster.node('n1'));
+      await root.query(sql);
+    }
+    await cluster.stop();
+    await cluster.up();
+    return cluster.output;
+  };
+  expect(cluster.output).toContain('--user=app');
+
+  const unknownLogin = '--user=… --password\n';
+  const changed = "ALTER USER app IDENTIFIED BY 'by SQL', administrator IDENTIFIED BY 'by SQL'";
+  expect(await restartAfter(changed)).toContain(unknownLogin);
+  expect(await restartAfter('DROP USER app')).toContain(unknownLogin);
+
+  const copy = await runCommand(['changes', '--copy', '--exit', '--admin', String(basePort + 105)]);
+  expect(copy.output).toMatch(/CHANGES_ACCESS_DENIED: .*the node's password file/);
 });
 
 test('nodes stop when the up that started them is killed', async () => {
