@@ -14,12 +14,12 @@ import type {
 } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import {
   compareMethod,
+  isComparable,
   objectKey,
-  rowFormatOf,
 } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import { RangeSize } from '../../mysql-bridge/consistency/compare/core/range-size.ts';
 import { CompareError } from '../../mysql-bridge/consistency/repair/compare-error.ts';
-import type { RowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
+import { currentRowFormat as rowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
 import {
   type Key,
   nameOf,
@@ -48,10 +48,11 @@ export interface ClusterChecksums {
   readonly isOfReplica: boolean;
   readonly serverUuid?: string | undefined;
   readonly point: LogPoint;
-  readonly rowFormat: RowFormat;
   readonly definitions: ObjectDigest[];
   readonly ranges: { readonly table: TableName; readonly range: RowRange; readonly text: string }[];
 }
+
+type ServerIdentity = Pick<CompareAnswers['begin'], 'role' | 'serverUuid'>;
 
 export interface ChecksumFindings {
   readonly views: readonly ClusterChecksums[];
@@ -90,7 +91,7 @@ export async function clusterChecksums(shell: ChecksumShell): Promise<ChecksumFi
 }
 
 /** A node that is busy with another comparison is asked again. Rejects with CompareError. */
-export async function identify(shell: ChecksumShell): Promise<CompareAnswers['begin']> {
+export async function identify(shell: ChecksumShell): Promise<ServerIdentity> {
   const reader = new ReadViews(shell);
   return await reader.persist(() => reader.identify()).finally(() => reader.close());
 }
@@ -99,7 +100,7 @@ function unreadable(object: TableName, reason: string): CompareError {
   return new CompareError('never', `${nameOf(object)} cannot be compared: ${reason}`);
 }
 
-/** A page with a wrong checksum would crash the server. Earlier versions refuse the request. */
+/** A page with a wrong checksum would crash the server. */
 async function expectIntactPages(reader: ReadViews, table: TableName): Promise<void> {
   let answer: CompareAnswers['pages'] = { next: { file: 0, page: 0 } };
   while (answer.next !== undefined) {
@@ -107,6 +108,7 @@ async function expectIntactPages(reader: ReadViews, table: TableName): Promise<v
     answer = await reader.persist(async () => {
       const { node } = await reader.current();
       return await node.ask('pages', request).catch((thrown: unknown) => {
+        // The checksum of the rows meets the same trouble, and reports it.
         if (thrown instanceof CompareError && thrown.kind === 'never') return {};
         throw thrown;
       });
@@ -158,7 +160,7 @@ class ReadViews {
   readonly views: ClusterChecksums[] = [];
   readonly #shell: ChecksumShell;
   #node: ComparedNode | null = null;
-  #begun: CompareAnswers['begin'] = { role: 'primary' };
+  #begun: ServerIdentity = { role: 'primary' };
   #openedMs = 0;
 
   constructor(shell: ChecksumShell) {
@@ -182,7 +184,7 @@ class ReadViews {
     }
   }
 
-  async identify(): Promise<CompareAnswers['begin']> {
+  async identify(): Promise<ServerIdentity> {
     await this.#begin();
     return this.#begun;
   }
@@ -226,39 +228,28 @@ class ReadViews {
     const found = await this.#shell.findNode().catch(() => undefined);
     if (found === undefined) throw new CompareError('moment', 'no node is the primary');
     this.#node = checksumNode(found, this.#shell);
-    const request = {
-      isBackground: true,
-      isYielding: true,
-      method: compareMethod,
-      isPolling: true,
-    };
-    this.#begun = await this.#node.ask('begin', request);
+    const request = { isBackground: true, isYielding: true, method: compareMethod };
+    const begun = await this.#node.ask('begin', { ...request, isPolling: true });
+    if (!isComparable(begun))
+      throw new CompareError('never', `${found.id} runs another version of binraft`);
+    this.#begun = begun;
     return this.#node;
   }
 
   async #openView(node: ComparedNode): Promise<ClusterChecksums> {
-    const { role, revision, serverUuid } = this.#begun;
+    const { role, serverUuid } = this.#begun;
     const isOfReplica = role === 'replica';
-    const rowFormat = rowFormatOf(revision);
     const point = await (isOfReplica
       ? node.ask('view', { rowFormat })
       : node.ask('lead', { behind: [], rowFormat }));
-    const view = {
-      node: node.id,
-      isOfReplica,
-      serverUuid,
-      point,
-      rowFormat,
-      definitions: [],
-      ranges: [],
-    };
+    const view = { node: node.id, isOfReplica, serverUuid, point, definitions: [], ranges: [] };
     this.views.push(view);
     this.#openedMs = this.#shell.clock.monotonicMs();
     return view;
   }
 }
 
-/** Waits for each answer as long as the node makes progress. Version 0.2.0 reports no progress. */
+/** Waits for each answer as long as the node makes progress. */
 function checksumNode(node: LogNode, { clock, signal }: ChecksumShell): ComparedNode {
   const session = randomUUID();
   const quickly = (name: 'end' | 'progress'): Promise<CompareAnswers[CompareName]> =>
@@ -295,10 +286,5 @@ async function send(
     throw new CompareError('unreachable', `${id}: ${messageOf(cause)}`, { cause });
   };
   const response = await askNode(address, '/backup/checksums', { body, signal }).catch(unreachable);
-  // Version 0.1.0 has no such route, and version 0.2.0 rejects the requests that it lacks.
-  if (response.status === 404 || response.status === 400) {
-    await response.body?.cancel();
-    throw new CompareError('never', `${id} runs a version that computes no checksums: upgrade it`);
-  }
   return compareAnswerOf((await answerOf(response).catch(unreachable)) as CompareReply);
 }

@@ -37,10 +37,9 @@ export async function findFormerPrimaries(
   const nodes: LogNode[] = [];
   for (const node of answering.filter(({ id }) => id !== compared?.node)) {
     if (writers.size === 0) break;
-    const { serverUuid, revision } = await identify({ ...shell, findNode: async () => node });
-    // A node that does not name its server may be any. Version 0.2.0 has no revision, and no view.
-    if (serverUuid === undefined ? revision !== undefined : writers.delete(serverUuid))
-      nodes.push(node);
+    const { serverUuid } = await identify({ ...shell, findNode: async () => node });
+    // A node that does not name its server may be any.
+    if (serverUuid === undefined || writers.delete(serverUuid)) nodes.push(node);
   }
   const absent = writers.size === 0 ? undefined : await absentServer(primary, answering);
   if (absent !== undefined)

@@ -125,8 +125,8 @@ async function compareIn(
   view: ClusterChecksums,
   signal: AbortSignal,
 ): Promise<void> {
-  await session.open(true);
-  await session.openView(view.rowFormat);
+  await session.open();
+  await session.openView();
   const objects = view.definitions.length === 0 ? [] : await session.definitions([]);
   const digests = new Map(objects.map((one) => [objectKey(one), one]));
   for (const one of view.definitions) {

@@ -32,9 +32,9 @@ async function requestReport(
 ): Promise<CheckReport> {
   const endpoint = addressText(address.host, address.port);
   const response = await askNode(address, path, { body });
-  // Version 0.1.0a has no `/check`. Version 0.2.0 and earlier have no `/repair`.
+  // A witness and a node in degraded mode have no such route.
   if (response.status === 404) {
-    const message = `the node at ${endpoint} runs an older version, which cannot ${verb}; ask another one`;
+    const message = `the node at ${endpoint} runs no MySQL, so it cannot ${verb}; ask another one`;
     throw new OperationalError('ADMIN_REFUSED', message);
   }
   if (!response.ok) throw await refusalOf(response);

@@ -45,9 +45,7 @@ export function addImport(program: Command, { terminal, clock }: CommandShell): 
       new Option('--until-cutover', 'the same as --follow').implies({
         follow: true,
       }),
-    )
-    // Version 0.2.0 and earlier read the source with the client programs of this MySQL.
-    .addOption(new Option('--mysqld <path>').hideHelp());
+    );
   withSslOptions(command).action(
     (from: string, more: readonly string[], options: AskingArguments & ImportArguments) =>
       importCommand({ ...options, from, more }, askedSsl(options, command), { terminal, clock }),

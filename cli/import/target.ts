@@ -54,7 +54,7 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   return { ...target, ...administratorOf(configFile) };
 }
 
-/** Whom the nodes admit now. A node of version 0.3.0 or earlier does not report its settings. */
+/** Whom the nodes admit now. One without MySQL does not report its settings. */
 export async function readLoginRules(target: ImportTarget): Promise<LoginRules> {
   const nodes = (await readNodes(target.admins ?? [])).filter(
     ({ sharedOptions }) => sharedOptions !== undefined,
@@ -66,7 +66,7 @@ export async function readLoginRules(target: ImportTarget): Promise<LoginRules> 
     addresses: seesClients ? 'any' : await addressesOf(target),
     requiresTls: nodes.some(({ sharedOptions = {} }) => secureTransport in sharedOptions),
     takesCertificates: nodes.every(
-      ({ loginSettings }) => loginSettings === undefined || 'clientAuthorityFile' in loginSettings,
+      ({ loginSettings = {} }) => 'clientAuthorityFile' in loginSettings,
     ),
   };
 }

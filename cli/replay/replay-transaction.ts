@@ -99,8 +99,6 @@ async function request(
 ): Promise<readonly StuckTransaction[]> {
   const question = { body: { decision }, timeoutMs: requestTimeoutMs };
   const response = await askNode(admin, '/replay', question);
-  // Version 0.2.0 and earlier have no such route.
-  if (response.status === 404) throw failed('this node runs an older version; upgrade it first');
   const { outcome, reason, transactions } = (await answerOf(response)) as ReplayReport;
   if (outcome === 'listed' || outcome === 'decided') return transactions;
   const isUnknown = outcome === 'unknown' && decision !== null;

@@ -4,7 +4,7 @@ const nearlyAllPercent = 90;
 
 /** A sentence on how warm a replica is. It begins with the node's name. */
 export function warmthText(node: string, warmth: WarmthStatus): string {
-  const { percent, measuredPercent = null, isWarm, heldBackBy } = warmth;
+  const { percent, measuredPercent, isWarm, heldBackBy } = warmth;
   const why = heldBackBy === null || isWarm ? '' : ` Warming is held back, because ${heldBackBy}.`;
   if (percent === null && measuredPercent === null)
     return `${node} has had no recent reads to measure its cache by.${why}`;

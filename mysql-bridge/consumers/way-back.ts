@@ -33,7 +33,7 @@ export interface SourceDialect {
 
 export interface WayBack {
   readonly schemas: MovedSchemas;
-  /** Version 0.3.0 neither writes nor reads this. */
+  /** A record of version 0.3.0 lacks this. */
   readonly dialect?: SourceDialect | undefined;
   /** The two GTID sets at the cutover, when both sides had the same data. */
   readonly sourceGtids: string;
@@ -46,7 +46,7 @@ export interface WayBack {
     readonly user: string;
     readonly password: string;
     readonly hasTls: boolean;
-    /** Version 0.3.0 neither writes nor reads this. */
+    /** A record of version 0.3.0 lacks this. */
     readonly ssl?: SslDemand;
   };
 }

@@ -39,7 +39,7 @@ export function otherServers(
       canTakeOver: canTakeOver(health),
       isHealthyStandby: isHealthyStandby(health),
       rank: ranks.get(id) ?? ranks.size,
-      verifiedIndex: verification?.verifiedIndex ?? null,
+      verifiedIndex: verification?.verifiedIndex ?? 0,
       isDisputing: isDisputing(verification?.disputes ?? [], raft.id),
     };
     return { id, server };

@@ -39,14 +39,14 @@ function verifiedPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly Ver
   const servers = raft.peers.filter(({ kind }) => kind !== 'witness');
   return servers.map(({ id }) => {
     const member = nodes.find((node) => node.id === id);
-    // A node in degraded mode answers, but has no MySQL and so no version of it.
-    const hasServer = member?.kind === 'reached' && member.status.mysql.version !== '';
-    return { id, reported: hasServer ? reportOf(member.status) : null };
+    return { id, reported: member?.kind === 'reached' ? reportOf(member.status) : null };
   });
 }
 
 function reportOf(status: NodeStatus): VerifiedPeer['reported'] {
   const { mysql, verification } = status;
+  // A node in degraded mode answers, but has no MySQL.
+  if (verification === undefined || mysql.version === '') return null;
   const { role, appliedIndex } = mysql;
   return {
     role,

@@ -8,7 +8,6 @@ import { type RestoreSource, restore } from '../../cli/restore/restoration.ts';
 import type { MySqlOptions, OptionSources } from '../../cli/restore/restore-options.ts';
 import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
-import { currentRowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
@@ -166,7 +165,6 @@ test('a proof compares several log indexes on one server, and finds a difference
       node: 'n1',
       isOfReplica: false,
       point: { index, gtids: log.ledger.committed.toString() },
-      rowFormat: currentRowFormat,
       definitions: [],
       ranges: [
         {

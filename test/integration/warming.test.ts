@@ -68,7 +68,8 @@ afterAll(async () => {
 });
 
 function readOf(sql: string, shape = 1): SampledRead {
-  return { shape, schema: 'app', settings: 'sql_mode = DEFAULT', sql, parameters: null };
+  const settings = 'sql_mode = DEFAULT';
+  return { shape, schema: 'app', settings, sql, parameters: null, hasRows: false, tookMs: 1 };
 }
 
 async function repeat(reads: readonly SampledRead[]) {

@@ -2,18 +2,27 @@ import type { DataState } from '../../mysql-bridge/consistency/repair/core/data-
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import type { NodeChange } from './cluster-status.ts';
 
-export function verifying(change: Partial<VerificationStatus>): NodeChange {
+/** The status of a node that has nothing to verify, with these changes. */
+export function verificationWith(change: Partial<VerificationStatus> = {}): VerificationStatus {
   return {
-    verification: {
-      verifiedIndex: 0,
-      unverifiedStatements: 0,
-      unverifiedSeconds: 0,
-      reseed: null,
-      pausedBecause: null,
-      findings: [],
-      ...change,
-    },
+    verifiedIndex: 0,
+    unverifiedStatements: 0,
+    unverifiedSeconds: 0,
+    reseed: null,
+    pausedBecause: null,
+    progress: null,
+    findings: [],
+    disputes: [],
+    retried: null,
+    guessed: [],
+    doubt: null,
+    differsIn: [],
+    ...change,
   };
+}
+
+export function verifying(change: Partial<VerificationStatus>): NodeChange {
+  return { verification: verificationWith(change) };
 }
 
 /** What a node reports in each state of its data. */

@@ -20,8 +20,6 @@ export interface SourceState {
 
 /** What the way back needs to know about the nodes. */
 export interface WayBackNodes {
-  /** The nodes whose release cannot serve an old server. */
-  readonly outdated: readonly string[];
   /** The nodes have only loopback addresses, and the source is on another machine. */
   readonly areOutOfReach: boolean;
 }
@@ -61,8 +59,6 @@ export function wayBackObstacle(
   const [table, ...more] = otherEngineTables;
   if (table !== undefined)
     return `${table}${more.length > 0 ? ` and ${more.length} more` : ''} must be converted to InnoDB at the source, to take part in transactions`;
-  if (nodes.outdated.length > 0)
-    return `binraft must first be upgraded on ${nodes.outdated.join(', ')}`;
   return nodes.areOutOfReach
     ? 'the source cannot reach nodes that have only loopback addresses'
     : null;

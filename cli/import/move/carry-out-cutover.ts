@@ -65,7 +65,7 @@ export async function carryOutCutover(
   await following.noteSource(outlook.source);
   const accounts = await readPresentAccounts(following, server, choices.excusedAccounts);
   const planned = await planDetails(following, { server, outlook, choices, accounts }, report);
-  const settings = await planSettings(server, following.options, choices.ignoredSettings ?? []);
+  const settings = await planSettings(server, following.options, choices.ignoredSettings);
   report.field('Takes', ...settings.statements);
   const dialect = choices.wantsWayBack ? await readSourceDialect(server, cluster) : undefined;
   await getReady(following, { server, writers }, choices);
@@ -252,7 +252,7 @@ async function planDetails(
   const notes = findings.filter(({ kind }) => kind === 'note');
   report.findings([...notes, ...received, ...follower.findings.all], 'Not imported');
   report.findings(findings, 'Cannot log in');
-  if (notes.length < findings.length && choices.ignoresAccounts !== true)
+  if (notes.length < findings.length && !choices.ignoresAccounts)
     throw cutoverRefused(
       'what is listed above uses the source, and could not log in to the cluster or run there. Correct that, or name those that need no login with --ignore-accounts USER,USER',
     );

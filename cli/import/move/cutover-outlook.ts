@@ -18,8 +18,6 @@ export interface CutoverOutlook {
   readonly noWayBack: string | null;
   /** The source and all nodes are on this machine, so the way back crosses no network. */
   readonly isWayBackLocal: boolean;
-  /** The nodes of version 0.3.0, whose way back translates neither time zones nor definers. */
-  readonly olderNodes: readonly string[];
   /** The nodes' binlog ports, at the addresses that other machines use. */
   readonly binlogPorts: readonly { readonly host: string; readonly port: number }[];
 }
@@ -50,19 +48,15 @@ export async function readOutlook(
       : wayBackObstacle(
           source,
           {
-            outdated: nodes.filter(({ move }) => move === undefined).map(({ node }) => node),
             areOutOfReach:
               isRemote && binlogPorts.every((port) => /^(?:127\.|::1$|localhost$)/.test(port.host)),
           },
           tables.map(({ name }) => String(name)),
         );
-  const olderNodes = nodes
-    .filter((one) => one.sharedOptions && !one.loginSettings)
-    .map(({ node }) => node);
   const areLocal = await Array.fromAsync(binlogPorts, (port) => isThisMachine(port.host));
   const isWayBackLocal = !(isRemote || areLocal.includes(false));
   const noFence = fenceObstacle(source);
-  return { source, noFence, noWayBack, isWayBackLocal, olderNodes, binlogPorts };
+  return { source, noFence, noWayBack, isWayBackLocal, binlogPorts };
 }
 
 /** Rejects unless the command line accepts what cannot be done. */
@@ -89,7 +83,7 @@ export function checkChoices(
 }
 
 export function printOutlook(
-  { source, noFence, noWayBack, olderNodes }: CutoverOutlook,
+  { source, noFence, noWayBack }: CutoverOutlook,
   report: ImportReport,
 ): void {
   if (noFence !== null)
@@ -108,10 +102,5 @@ export function printOutlook(
     noWayBack === null
       ? 'the source will replicate from the cluster after the cutover'
       : `none, because ${noWayBack}`,
-    ...(noWayBack === null && olderNodes.length > 0
-      ? [
-          `it will stop at a time zone that the source lacks, until binraft is upgraded on ${olderNodes.join(', ')}`,
-        ]
-      : []),
   );
 }

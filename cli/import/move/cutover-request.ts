@@ -20,12 +20,12 @@ export interface CutoverChoices {
   /** Absent if the command line does not say; the mode is then `REQUIRED`. */
   readonly wayBackSsl?: WayBackSsl | undefined;
   readonly reusesComparison: boolean;
-  /** Cut over although clients of the source could not log in. Version 0.3.0 does not send this. */
-  readonly ignoresAccounts?: boolean;
-  /** The same for these users or accounts only. An import of version 0.4.0 still refuses. */
-  readonly excusedAccounts?: readonly string[];
+  /** Cut over although clients of the source could not log in. */
+  readonly ignoresAccounts: boolean;
+  /** The same for these users or accounts only. */
+  readonly excusedAccounts: readonly string[];
   /** These settings may differ, although they change results. */
-  readonly ignoredSettings?: readonly string[];
+  readonly ignoredSettings: readonly string[];
 }
 
 interface Answer {

@@ -14,7 +14,7 @@ import { literal, type RunSql, readValue } from './sql.ts';
 
 /** The digests are of the source's accounts, as they were when the cluster last got them. */
 export interface MoveDetails extends AccountDigests {
-  /** An import of version 0.3.0 records no `ssl`. */
+  /** A record of version 0.3.0 has no `ssl`. */
   readonly address: Omit<OldServerAddress, 'password' | 'sslIdentity'>;
   readonly uuid: string;
   /** The schemas that the command line names; empty for a whole server. */
@@ -30,7 +30,7 @@ export interface MoveDetails extends AccountDigests {
   readonly sourceFence: SourceFence | null;
   /** The schemas that the source replicates after the cutover; null if there is no way back. */
   readonly wayBack: MovedSchemas | null;
-  /** What the source gets back when the way back ends. Version 0.4.0 does not change it. */
+  /** What the source gets back when the way back ends. A record of 0.4.0 lacks it. */
   readonly netTimeout?: NetTimeout | undefined;
 }
 

@@ -19,7 +19,7 @@ export interface CheckDifference {
   readonly kind: ObjectKind;
   /** `shop.orders`, or the name of a schema or an account. */
   readonly name: string;
-  /** The parts of a table's name, which may contain dots. Version 0.2.0 does not send it. */
+  /** The parts of a table's name, which may contain dots. */
   readonly table?: TableName;
   readonly what: 'definition' | 'rows' | 'index';
   readonly index?: IndexDifference;

@@ -239,7 +239,7 @@ class CheckRun {
     if (this.#isComparedWhole(nameOf(table))) return null;
     if (!this.#mayBeRewritten(nameOf(table))) return [];
     const rewritten = await this.#rewrittenOf(table);
-    if (rewritten === 'all' || this.#views.revision === 0) return null;
+    if (rewritten === 'all') return null;
     return (await this.#isSampleEqual(table)) ? rewritten : null;
   }
 

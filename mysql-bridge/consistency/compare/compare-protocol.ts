@@ -1,4 +1,4 @@
-import { currentRowFormat, type RowFormat } from '../../formats/sql/row-text.ts';
+import type { RowFormat } from '../../formats/sql/row-text.ts';
 import type { Key, RowRange, TableName } from '../../formats/sql/table-sql.ts';
 import type { KeptTables } from '../../replication/replay/decisions/kept-data.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
@@ -17,29 +17,26 @@ import type { WantedName } from './core/wanted-names.ts';
 
 /**
  * How digests and checksums are computed. Nodes with different methods would find differences in
- * equal data, so they refuse to be compared. Version 0.1.0 names no method.
+ * equal data, so they refuse to be compared.
  */
 export const compareMethod = 2;
 
 /**
- * Identifies the requests that a node supports. Version 0.2.0 names no revision: it lacks
- * `progress`, `sample`, `rows` and `repair`, and ignores unknown fields. Version 0.3.0 has
- * revision 1: it lacks `indexes`, `differs`, `checked`, `chosenRows` and `entryZone`, and ignores
- * `rowFormat` and the `accounts` of a range. Version 0.4.0 has revision 3, and lacks `pages`.
- * Versions 0.5.0 and 0.6.0 have revision 4, and lack `changed`. Version 0.7.0 has revision 5, and
- * lacks libraries and `kept`.
+ * Identifies the requests that a node supports. Version 0.7.0 has revision 5, and lacks libraries
+ * and `kept`.
  */
 export const compareRevision = 6;
 export const librariesRevision = 6;
+const revisionMin = 5;
 
-/** The best format that a node of this revision computes. */
-export function rowFormatOf(revision = 0): RowFormat {
-  return revision < 3 ? 1 : currentRowFormat;
+/** Whether the node that gave this answer computes what this program does. */
+export function isComparable({ method, revision }: CompareAnswers['begin']): boolean {
+  return method === compareMethod && revision >= revisionMin;
 }
 
-/** The format of the checksums in a view. Version 0.3.0 names none, and expects format 1. */
+/** Always `currentRowFormat`. Only version 0.7.0 reads it, and uses format 1 without it. */
 interface ViewFormat {
-  readonly rowFormat?: RowFormat;
+  readonly rowFormat: RowFormat;
 }
 
 /** A server's `gtid_executed`, and a log index up to which it includes every transaction. */
@@ -86,9 +83,9 @@ export interface IndexRead {
 
 /** A table whose rows are compared. */
 export interface ComparedTable extends TableName {
-  /** Leaves out these lower-case columns, and all generated ones. Version 0.2.0 ignores it. */
+  /** Leaves out these lower-case columns, and all generated ones. */
   readonly ignoredColumns?: readonly string[];
-  /** Reads only these partitions. Version 0.2.0 ignores it. */
+  /** Reads only these partitions. */
   readonly partitions?: readonly string[];
   /** Reads this index in place of the rows. */
   readonly through?: IndexRead;
@@ -110,7 +107,7 @@ export type RowRepairStep =
       /** What the primary had executed in the view that the rows come from. */
       readonly gtids: string;
       /** See `ViewFormat`. */
-      readonly rowFormat?: RowFormat;
+      readonly rowFormat: RowFormat;
       readonly tables: readonly TableName[];
       /** The names of the tables whose difference has no known cause. */
       readonly unexplained: readonly string[];
@@ -147,9 +144,9 @@ export interface CompareAnswers {
    */
   readonly begin: {
     readonly role: 'primary' | 'replica';
-    readonly method?: number;
-    readonly revision?: number;
-    /** Version 0.7.0 and earlier omit this and `kept`. */
+    readonly method: number;
+    readonly revision: number;
+    /** Version 0.7.0 omits this and `kept`. */
     readonly serverUuid?: string;
     readonly ticket?: CheckTicket | undefined;
     /** The nodes whose data, as far as this one knows, no majority may overrule. */
@@ -163,7 +160,7 @@ export interface CompareAnswers {
   readonly lead: LogPoint;
   /** Makes a follower apply the log up to the primary's point, and open its read view there. */
   readonly join: Record<string, never>;
-  /** Opens a read view on a single follower, at what is committed now. Version 0.2.0 lacks it. */
+  /** Opens a read view on a single follower, at what is committed now. */
   readonly view: LogPoint;
   readonly objects: { readonly objects: readonly ObjectDigest[] };
   /** Those of some objects that statements may have changed while they were read. */
@@ -224,9 +221,9 @@ export interface CompareAnswers {
 interface CompareArguments {
   readonly begin: {
     readonly isBackground: boolean;
-    readonly method?: number;
-    /** The sender asks for `progress` while it waits, so no answer has a time limit. */
-    readonly isPolling?: boolean;
+    readonly method: number;
+    /** Every sender asks for `progress` while it waits. Without this, 0.7.0 limits each read. */
+    readonly isPolling: true;
     /** Any other comparison may take this node while this one waits for a slower node. */
     readonly isYielding?: boolean;
     /** A switchover waits for this comparison, so one that yields gives way at once. */

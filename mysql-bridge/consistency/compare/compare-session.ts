@@ -10,7 +10,7 @@ import {
   planScan,
   type SecondaryIndex,
 } from '../../formats/sql/index-sql.ts';
-import { currentRowFormat, type RowFormat, UnknownTypeError } from '../../formats/sql/row-text.ts';
+import { UnknownTypeError } from '../../formats/sql/row-text.ts';
 import {
   hashSql,
   type Key,
@@ -52,8 +52,6 @@ import type { TablespaceAges } from './tablespace-ages.ts';
 import { WatchedReads } from './watched-reads.ts';
 
 const timeoutMs = scaledDeadline(10_000);
-/** The longest that one statement may read for a sender that cannot ask for progress. */
-const unpolledMsMax = scaledDeadline(20_000);
 const sampleRows = 100;
 const packetBytesMin = 1024 * 1024;
 
@@ -90,7 +88,6 @@ export class CompareSession {
   readonly #facts: SqlConnection;
   #plans = new Map<string, TablePlan>();
   #indexes = new Map<string, readonly SecondaryIndex[]>();
-  #format = currentRowFormat;
   /**
    * The ids of both connections. They reveal a reconnect, which loses the read view and the
    * settings.
@@ -113,8 +110,7 @@ export class CompareSession {
     return this.#serverUuid;
   }
 
-  /** For `isPolling`, see the request `begin`. */
-  async open(isPolling = false): Promise<void> {
+  async open(): Promise<void> {
     for (const connection of [this.#view, this.#facts]) {
       for (const sql of settings) await this.#ask(connection, sql);
       await connection.query(showGeneratedKeys, { timeoutMs }).catch((thrown: unknown) => {
@@ -124,7 +120,6 @@ export class CompareSession {
         if (!lacksVariable) throw compareFaultOf(thrown);
       });
     }
-    if (!isPolling) await this.#ask(this.#view, `SET max_execution_time = ${unpolledMsMax}`);
     this.#threads = this.#threadsNow();
     const sql = 'SELECT @@max_allowed_packet AS bytes, @@server_uuid AS uuid';
     const [row] = await this.#ask(this.#facts, sql);
@@ -154,8 +149,7 @@ export class CompareSession {
   }
 
   /** Opens a read view of what InnoDB has committed now, and ends the previous one. */
-  async openView(format: RowFormat = currentRowFormat): Promise<void> {
-    this.#format = format;
+  async openView(): Promise<void> {
     this.#plans = new Map();
     this.#indexes = new Map();
     await this.#ask(this.#view, 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
@@ -233,12 +227,7 @@ export class CompareSession {
         const index = await this.#indexOf(table, ask);
         return await hashIndex(isLatest ? askLatest : ask, index, { ...table.through, range });
       }
-      const [row] = await ask(hashSql(plan, range)).catch((thrown: unknown) => {
-        const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
-        if (number !== ErrorNumber.queryTimeout || plan.index !== null) throw thrown;
-        const message = `it has no key to divide it by, and reading it whole takes over ${unpolledMsMax / 1000} s`;
-        throw new CompareError('never', message, { cause: thrown });
-      });
+      const [row] = await ask(hashSql(plan, range));
       return checksumOf(row);
     });
   }
@@ -261,9 +250,7 @@ export class CompareSession {
   async sample({ table, columns }: CompareRequest<'sample'>['with']): Promise<TableChecksum> {
     return await this.reading(table, async (ask, plan) => {
       const sampled =
-        plan.index === null
-          ? planTable(await withComputedDefaults(ask, table, columns), this.#format)
-          : plan;
+        plan.index === null ? planTable(await withComputedDefaults(ask, table, columns)) : plan;
       return checksumOf((await ask(sampleSql(sampled, sampleRows)))[0]);
     });
   }
@@ -339,7 +326,7 @@ export class CompareSession {
     if (known !== undefined) return known;
     const shape = await readTableShape(ask, table);
     if (shape === null) throw new CompareError('moment', 'it is not there, or not yet');
-    const plan = planTable(withoutColumns(shape, table.ignoredColumns), this.#format);
+    const plan = planTable(withoutColumns(shape, table.ignoredColumns));
     this.#plans.set(id, plan);
     return plan;
   }

@@ -4,6 +4,7 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { whileProgressing } from '../../../base/progress-deadline.ts';
 import { unlessAborted } from '../../../base/unless-aborted.ts';
+import { currentRowFormat as rowFormat } from '../../formats/sql/row-text.ts';
 import { CompareError, type CompareFaultKind } from '../repair/compare-error.ts';
 import {
   type CheckTicket,
@@ -13,9 +14,9 @@ import {
   type CompareRequest,
   compareMethod,
   faultOf,
+  isComparable,
   type LogPoint,
   librariesRevision,
-  rowFormatOf,
 } from './compare-protocol.ts';
 import {
   type Answer,
@@ -118,13 +119,8 @@ export class ComparedViews {
     return this.#nodes.filter(({ id }) => !this.#missing.has(id));
   }
 
-  /** The lowest `compareRevision` of the nodes; 0 for version 0.2.0. */
-  get revision(): number {
-    return Math.min(...this.present.map(({ id }) => this.#revisions.get(id) ?? 0));
-  }
-
   get hasLibraries(): boolean {
-    return this.revision >= librariesRevision;
+    return this.present.every(({ id }) => (this.#revisions.get(id) ?? 0) >= librariesRevision);
   }
 
   /** What the servers have executed in the open views; null while there are none. */
@@ -213,14 +209,11 @@ export class ComparedViews {
     }
   }
 
-  /** Nodes with a `compareRevision` below `revisionMin` are not asked. */
   async askAll<Name extends CompareName>(
     name: Name,
     details: CompareRequest<Name>['with'],
-    revisionMin = 0,
   ): Promise<readonly NodeAnswer<Name>[]> {
-    const asked = this.present.filter(({ id }) => (this.#revisions.get(id) ?? 0) >= revisionMin);
-    return await this.#each(asked, (node, stop) => node.ask(name, details, stop));
+    return await this.#each(this.present, (node, stop) => node.ask(name, details, stop));
   }
 
   async askPrimary<Name extends CompareName>(
@@ -257,7 +250,6 @@ export class ComparedViews {
     const followers = this.present.filter((node) => node !== primary);
     const held = await this.#each(followers, (node) => node.ask('hold', {}));
     const behind = held.map(({ answer }) => answer.gtids);
-    const rowFormat = rowFormatOf(this.revision);
     const [led] = await this.#each([primary], (node) => node.ask('lead', { behind, rowFormat }));
     if (led === undefined) throw new CompareError('moment', 'no node is primary');
     const point = led.answer;
@@ -276,16 +268,15 @@ export class ComparedViews {
   }
 
   async #begin(node: ComparedNode, stop: AbortSignal): Promise<CompareAnswers['begin']> {
-    const request = { isBackground: this.#isBackground, method: compareMethod, isPolling: true };
+    const request = { isBackground: this.#isBackground, method: compareMethod };
     const precedence = { isYielding: this.#isYielding, isUrgent: this.#isUrgent() };
-    const begun = await node.ask('begin', { ...request, ...precedence }, stop);
+    const begun = await node.ask('begin', { ...request, ...precedence, isPolling: true }, stop);
     for (const id of begun.kept ?? []) this.#kept.add(id);
     if (begun.ticket && this.#firstIndex === null) this.#tickets.set(node.id, begun.ticket);
-    this.#revisions.set(node.id, begun.revision ?? 0);
-    if (begun.method === compareMethod) return begun;
-    // Version 0.1.0 names no method.
+    this.#revisions.set(node.id, begun.revision);
+    if (isComparable(begun)) return begun;
     await node.ask('end', {});
-    throw new CompareError('never', `${node.id} runs an older version`);
+    throw new CompareError('never', `${node.id} runs another version of binraft`);
   }
 
   /**

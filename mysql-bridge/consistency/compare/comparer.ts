@@ -2,7 +2,6 @@ import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import type { RowFormat } from '../../formats/sql/row-text.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import { CompareError } from '../repair/compare-error.ts';
@@ -90,7 +89,6 @@ const urgentAckHoldMs = scaledDeadline(500);
 interface Comparison {
   readonly id: string;
   readonly isBackground: boolean;
-  readonly isPolling: boolean;
   readonly isYielding: boolean;
   readonly isUrgent: boolean;
   readonly session: CompareSession;
@@ -119,9 +117,8 @@ export class Comparer {
   async reply(request: CompareRequest): Promise<CompareReply> {
     // A new primary that keeps asking must not keep the comparison of a dead one alive.
     const isOfCurrent = (): boolean => this.#current?.id === request.session;
-    // A sender that polls goes on asking while it waits, so its silence counts at any time.
-    if (isOfCurrent() && this.#current?.isPolling) this.#armIdleTimer();
-    else if (isOfCurrent()) this.#stopIdleTimer();
+    // The sender goes on asking while it waits, so its silence counts at any time.
+    if (isOfCurrent()) this.#armIdleTimer();
     const isWork = request.name !== 'progress';
     if (isOfCurrent() && isWork) this.#unusedSinceMs = Infinity;
     try {
@@ -193,7 +190,7 @@ export class Comparer {
       case 'lead':
         return await this.#lead(session, request.with);
       case 'view':
-        return await this.#view(session, request.with);
+        return await this.#view(session);
       case 'join':
         return await this.#join(session, request.with);
       case 'objects':
@@ -239,15 +236,8 @@ export class Comparer {
 
   async #begin(
     id: string,
-    {
-      isBackground,
-      method,
-      isPolling = false,
-      isYielding = false,
-      isUrgent = false,
-    }: CompareRequest<'begin'>['with'],
+    { isBackground, method, isYielding = false, isUrgent = false }: CompareRequest<'begin'>['with'],
   ): Promise<CompareAnswers['begin']> {
-    // Version 0.1.0 names no method.
     if (method !== compareMethod) {
       throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
     }
@@ -258,13 +248,12 @@ export class Comparer {
     this.#end();
     const { clock, connect, feed } = this.#parts;
     const session = new CompareSession(connect, clock);
-    this.#current = { id, isBackground, isPolling, isYielding, isUrgent, session };
+    this.#current = { id, isBackground, isYielding, isUrgent, session };
     this.#unusedSinceMs = Infinity;
     try {
-      await session.open(isPolling);
+      await session.open();
       // Catch up first, so that no replica is paused while another one lags far behind.
-      if (role === 'replica')
-        await this.#catchUp(session, feed.committed, isPolling && !isBackground);
+      if (role === 'replica') await this.#catchUp(session, feed.committed, !isBackground);
       return {
         role,
         method,
@@ -318,14 +307,14 @@ export class Comparer {
 
   async #lead(
     session: CompareSession,
-    { behind, rowFormat = 1 }: CompareRequest<'lead'>['with'],
+    { behind }: CompareRequest<'lead'>['with'],
   ): Promise<LogPoint> {
     const { ledger, raft, clock } = this.#parts;
     const fed = new GtidSet();
     for (const text of behind) fed.addAll(GtidSet.parse(text));
     await this.#apply(session, fed);
     for (let attempt = 0; attempt < ackAttempts; attempt += 1) {
-      const gtids = await this.#openQuietly(session, rowFormat);
+      const gtids = await this.#openQuietly(session);
       if (gtids !== null) {
         if (this.#role() !== 'primary') break;
         await ledger.caughtUpTo(raft.status.commitIndex);
@@ -344,7 +333,7 @@ export class Comparer {
    * commits a transaction shortly before its GTID appears in `gtid_executed`. The two agree once
    * acks are withheld and every acked GTID has appeared.
    */
-  async #openQuietly(session: CompareSession, rowFormat: RowFormat): Promise<GtidSet | null> {
+  async #openQuietly(session: CompareSession): Promise<GtidSet | null> {
     const { clock } = this.#parts;
     const intake = this.#parts.intake();
     if (intake === null || this.#role() !== 'primary') {
@@ -358,7 +347,7 @@ export class Comparer {
       while (clock.monotonicMs() < endsMs) {
         const executed = await session.executed();
         if (!intake.hasCommittedAcked(executed)) continue;
-        await session.openView(rowFormat);
+        await session.openView();
         const isStill = (await session.executed()).equals(executed);
         return isStill && clock.monotonicMs() < endsMs ? executed : null;
       }
@@ -369,16 +358,16 @@ export class Comparer {
     }
   }
 
-  async #view(session: CompareSession, request: CompareRequest<'view'>['with']): Promise<LogPoint> {
+  async #view(session: CompareSession): Promise<LogPoint> {
     const { feed, ledger } = this.#parts;
     const fed = feed.hold().clone();
-    await this.#join(session, { ...request, gtids: fed.toString(), index: feed.ledgerIndex });
+    await this.#join(session, { gtids: fed.toString(), index: feed.ledgerIndex });
     return { gtids: fed.toString(), index: await ledger.indexOfApplied(fed) };
   }
 
   async #join(
     session: CompareSession,
-    { gtids, index, isPinned, rowFormat = 1 }: CompareRequest<'join'>['with'],
+    { gtids, index, isPinned }: Omit<CompareRequest<'join'>['with'], 'rowFormat'>,
   ): Promise<Record<string, never>> {
     const { feed, node } = this.#parts;
     const wanted = GtidSet.parse(gtids);
@@ -386,7 +375,7 @@ export class Comparer {
       feed.advanceTo(index);
       await this.#apply(session, wanted);
       const before = await session.executed();
-      await session.openView(rowFormat);
+      await session.openView();
       const isThere = before.equals(wanted) && (await session.executed()).equals(wanted);
       if (!isThere)
         throw new CompareError(

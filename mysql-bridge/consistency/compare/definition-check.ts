@@ -117,14 +117,13 @@ async function readAll(
   }));
 }
 
-/** Nodes answer with further accounts: those of the same users, or all in version 0.6.0. */
+/** Nodes answer with all accounts of the same users. */
 async function readAccounts(
   views: ComparedViews,
   wanted: readonly DefinedName[],
 ): Promise<Answers> {
   const users = wanted.flatMap(({ user }) => user ?? []);
-  const accounts = users.length === wanted.length ? { users, granted: [] } : undefined;
-  const mentions = { ...noMentions, hasAccounts: true, accounts };
+  const mentions = { ...noMentions, hasAccounts: true, accounts: { users, granted: [] } };
   const names = new Set(wanted.map(({ name }) => name));
   const answers = await views.askAll('objects', { wanted: [], mentions });
   return answers.map(({ node, answer }) => ({

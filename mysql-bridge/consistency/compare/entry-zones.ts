@@ -25,7 +25,7 @@ interface Parts {
 /** A replica's feed waits for the answer, so this is shorter than a failover. */
 const answerMsMax = scaledDeadline(600);
 
-/** Null if no zone fits, or the primary does not answer in time. Version 0.3.0 never does. */
+/** Null if no zone fits, or the primary does not answer in time. */
 export async function askEntryZone(
   primary: ComparedNode,
   question: Question,

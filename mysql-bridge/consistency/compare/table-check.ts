@@ -11,8 +11,7 @@ export async function checkRowsAndIndexes(options: RowCheckOptions): Promise<Row
   const found = resume?.inIndex
     ? { rows: resume.rows, difference: null, reason: null }
     : await new RowCheck(options).run();
-  // Version 0.3.0 cannot read indexes.
-  if (found.difference !== null || found.reason !== null || views.revision < 3) return found;
+  if (found.difference !== null || found.reason !== null) return found;
   const { rows } = found;
   const reads = await listReads(options, rows);
   if (reads instanceof CompareError) return { ...found, reason: reads.message };
@@ -39,7 +38,6 @@ export async function checkRowsAndIndexes(options: RowCheckOptions): Promise<Row
 
 /** The damaged page on which the comparison would crash the primary; null if none is found. */
 async function damageOnPrimary({ table, views, pause }: RowCheckOptions): Promise<string | null> {
-  if (views.revision < 4) return null;
   let answer: CompareAnswers['pages'] = { next: { file: 0, page: 0 } };
   while (answer.next !== undefined) {
     const request = { table, from: answer.next };

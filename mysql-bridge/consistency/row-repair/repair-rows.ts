@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { grantSchema, grantTables } from '../../formats/sql/grant-tables.ts';
+import { currentRowFormat as rowFormat } from '../../formats/sql/row-text.ts';
 import { nameOf } from '../../formats/sql/table-sql.ts';
 import { changedSince } from '../compare/changed-since.ts';
 import {
@@ -8,7 +9,7 @@ import {
   foundRanges,
   type RepairedNode,
 } from '../compare/check-report.ts';
-import { type ComparedNode, type RowRepairStep, rowFormatOf } from '../compare/compare-protocol.ts';
+import type { ComparedNode, RowRepairStep } from '../compare/compare-protocol.ts';
 import { ComparedViews } from '../compare/compared-views.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
 import { CompareError } from '../repair/compare-error.ts';
@@ -99,7 +100,6 @@ class RowRepair {
   async run(): Promise<readonly RepairedNode[]> {
     const { replicas, tables } = this.#options;
     await this.#views.ensure();
-    this.#expectCapableNodes();
     const ranges = await this.#finder.find(tables);
     const repairs: RepairedNode[] = [];
     for (const node of replicas) {
@@ -123,7 +123,6 @@ class RowRepair {
   async #repair(node: string, ranges: readonly DifferingRange[]): Promise<number> {
     for (let attempt = 1; ; attempt += 1) {
       await this.#views.renew(node);
-      this.#expectCapableNodes();
       const rows = await this.#confirmed(node, ranges)
         .then((confirmed) => this.#replace(node, confirmed))
         .catch(transientFault);
@@ -160,7 +159,6 @@ class RowRepair {
     const tables = [...new Set(ranges.map(({ table }) => table))];
     const unexplained = tables.filter(({ isPrimaryRight }) => !isPrimaryRight).map(nameOf);
     const { primary, gtids } = views;
-    const rowFormat = rowFormatOf(views.revision);
     await send({ step: 'begin', primary, gtids: gtids ?? '', rowFormat, tables, unexplained });
     for (const { table, range } of ranges) {
       await send({ step: 'delete', table, range });
@@ -187,12 +185,6 @@ class RowRepair {
       .map((table) => ({ kind: 'rows', name: nameOf(table) }) as const);
     const changed = objects.find(await changedSince(this.#views, this.#views.index, objects));
     if (changed) throw new DisputedError(`a statement changed ${changed.name} during its repair`);
-  }
-
-  #expectCapableNodes(): void {
-    const hasAccounts = this.#options.tables.some(({ accounts }) => accounts !== undefined);
-    if (this.#views.revision < (hasAccounts ? 2 : 1))
-      throw new CompareError('never', 'a node runs an older version of binraft');
   }
 
   #goOn(doing: string): void {

@@ -2,7 +2,6 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { copySettingsSql } from '../../formats/rows/exact-values.ts';
 import { grantSchema } from '../../formats/sql/grant-tables.ts';
-import type { RowFormat } from '../../formats/sql/row-text.ts';
 import {
   deleteRangeSql,
   hashSql,
@@ -30,11 +29,7 @@ export interface RowTransaction {
   /** Grows with each statement. */
   readonly progress: number;
   /** Refuses unless the server has executed exactly `gtids`, and SQL can repair these tables. */
-  begin(request: {
-    readonly gtids: string;
-    readonly tables: readonly TableName[];
-    readonly rowFormat?: RowFormat;
-  }): Promise<void>;
+  begin(request: { readonly gtids: string; readonly tables: readonly TableName[] }): Promise<void>;
   /** Saves the rows of a range, deletes them, and returns their number. */
   delete(table: TableName, range: RowRange): Promise<number>;
   insert(table: TableName, page: RowPage): Promise<void>;
@@ -92,11 +87,7 @@ export class SqlRowTransaction implements RowTransaction {
     return this.#progress;
   }
 
-  async begin({
-    gtids,
-    tables,
-    rowFormat = 1,
-  }: Parameters<RowTransaction['begin']>[0]): Promise<void> {
+  async begin({ gtids, tables }: Parameters<RowTransaction['begin']>[0]): Promise<void> {
     this.#gtids = GtidSet.parse(gtids);
     await this.#connection.open({ timeoutMs });
     this.#threadId = this.#connection.threadId;
@@ -107,7 +98,7 @@ export class SqlRowTransaction implements RowTransaction {
       if (shape === null) throw new CompareError('moment', `${nameOf(table)} does not exist`);
       const obstacle = await obstacleOf(this.#ask, table);
       if (obstacle !== null) throw new CompareError('never', `${nameOf(table)} has ${obstacle}`);
-      this.#plans.set(tableSql(table), planTable(shape, rowFormat));
+      this.#plans.set(tableSql(table), planTable(shape));
     }
   }
 

@@ -17,7 +17,7 @@ export async function announceDisputes(
   const { differences, notCompared } = compared.report;
   const requests = compared.replicas.map(async (replica) => {
     const own = disputes.filter(({ odd }) => odd.includes(replica.id)).map(({ name }) => name);
-    const known = peers.find(({ id }) => id === replica.id)?.reported?.verification?.differsIn;
+    const known = peers.find(({ id }) => id === replica.id)?.reported?.verification.differsIn;
     const isEqual = (name: string): boolean =>
       notCompared.every((one) => one.name !== name) &&
       !differences.some((one) => one.name === name && one.odd.includes(replica.id));

@@ -25,8 +25,6 @@ type ViewOptions = ConstructorParameters<typeof ComparedViews>[0];
 
 /** The part of the time in which rows are read. */
 const rowShare = 0.25;
-/** Version 0.3.0 and earlier lack the request `chosenRows`. */
-const revisionMin = 3;
 
 /** Whether all these nodes have the same rows. Rejects with CompareError if one drops out. */
 export async function areGuessesRight(pending: PendingTable, options: Options): Promise<boolean> {
@@ -65,7 +63,6 @@ async function areRowsEqual(pending: PendingTable, options: ViewOptions): Promis
 
 async function compareSome(views: ComparedViews, rows: ChosenRows): Promise<boolean | null> {
   await views.ensure();
-  if (views.revision < revisionMin) return null;
   const answers = await views
     .withRetries(() => views.askAll('chosenRows', rows), 3)
     .catch((thrown: unknown) => {

@@ -27,7 +27,7 @@ export function gatherDisputes(
 ): readonly Dispute[] {
   const all = new Map(own.map((dispute) => [dispute.name, dispute]));
   for (const { id, reported } of peers) {
-    const theirs = reported?.verification?.disputes ?? [];
+    const theirs = reported?.verification.disputes ?? [];
     // A statement that explains a difference is still unverified, and is verified again. But
     // verification has moved on if another dispute forbade the reseed.
     const isStillUnverified = mayReseed(theirs);
@@ -38,7 +38,7 @@ export function gatherDisputes(
     }
   }
   const staying = peers
-    .filter(({ reported }) => !reported?.verification?.reseed)
+    .filter(({ reported }) => !reported?.verification.reseed)
     .map(({ id }) => id);
   return [...all.values()]
     .map((dispute) => ({ ...dispute, odd: dispute.odd.filter((id) => staying.includes(id)) }))

@@ -22,7 +22,7 @@ export function formerPrimaryOn(
   const ledUpTo = (ids: readonly string[]): number =>
     peers
       .filter(({ id }) => ids.includes(id))
-      .reduce((last, { reported }) => Math.max(last, reported?.verification?.ledUpTo ?? 0), 0);
+      .reduce((last, { reported }) => Math.max(last, reported?.verification.ledUpTo ?? 0), 0);
   const touches = (isWithin: (run: StatementRun) => boolean): boolean =>
     isTouched(runs.filter(isWithin), name);
   const oddUpTo = ledUpTo(odd);

@@ -96,5 +96,5 @@ export class HandOverCheck {
 
 function awaitsGuesses(reported: HandOverFacts['reported'], index: number): boolean {
   if (reported === null || !hasPassed(reported.verification, index)) return false;
-  return reported.verification.guessed?.some(({ first }) => first <= index) === true;
+  return reported.verification.guessed.some(({ first }) => first <= index);
 }

@@ -40,8 +40,7 @@ export function handOverObstacle(facts: HandOverFacts): HandOverObstacle | null 
     uncomparedTables(verification, index)?.length === 0 &&
     !(isFinal && verification.open?.length);
   // A dispute that is not about the successor is open on the primary alone.
-  const isDisputed = (name: string): boolean =>
-    primary.disputes?.some((one) => one.name === name) === true;
+  const isDisputed = (name: string): boolean => primary.disputes.some((one) => one.name === name);
   const postponed = isFinal ? primary.open?.find(({ name }) => !isDisputed(name)) : undefined;
   if (isVerified && postponed === undefined) return null;
   const what = unverifiedText(verification) ?? postponed?.name;
@@ -49,7 +48,7 @@ export function handOverObstacle(facts: HandOverFacts): HandOverObstacle | null 
 }
 
 function lastingObstacle({ primary, successor, reported }: HandOverFacts): string | null {
-  const { disputes = [], open = [] } = primary;
+  const { disputes, open = [] } = primary;
   const isDecided = mayReseed(disputes);
   for (const { name, reason, isLasting } of open) {
     const dispute = disputes.find((one) => one.name === name);

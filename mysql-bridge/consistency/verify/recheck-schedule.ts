@@ -37,7 +37,7 @@ export function recheckOf(
   ];
   const retried = all.map(({ id, state }) => [id, state?.retried ?? null] as const);
   const doubts = all.flatMap(({ id, state }) => (state?.doubt ? [[id, state.doubt] as const] : []));
-  const differing = replicas.flatMap(({ reported }) => reported?.verification?.differsIn ?? []);
+  const differing = replicas.flatMap(({ reported }) => reported?.verification.differsIn ?? []);
   const situation = JSON.stringify([retried, doubts, disputes.map(({ name }) => name), differing]);
   return {
     disputes,

@@ -42,7 +42,7 @@ export function chooseMembers(
 ): RoundMembers | null {
   const { verifiedIndex: own, firstUnverified, owed } = primary;
   const ready = peers.filter(mayBeCompared).flatMap(({ id, reported }) => {
-    if (reported?.verification === undefined) return [];
+    if (reported === null) return [];
     const { verifiedIndex } = reported.verification;
     const first =
       firstUnverified ?? (hasStatements(reported.verification) ? verifiedIndex + 1 : null);
@@ -62,8 +62,6 @@ export function chooseMembers(
 export function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): string | null {
   for (const { id, reported } of peers) {
     if (reported === null) continue;
-    // Version 0.1.0 does not verify statements.
-    if (reported.verification === undefined) return `${id} runs an older version of binraft`;
     if (reported.mysqlVersion !== mysqlVersion) return `${id} runs MySQL ${reported.mysqlVersion}`;
   }
   return null;
@@ -83,12 +81,12 @@ export function withoutVerdicts(report: CheckReport, pausedBecause: string): Che
 export function slowestIndexOf(peers: readonly VerifiedPeer[]): number | null {
   const indexes = peers.flatMap(({ reported }) =>
     reported?.role === 'replica' && hasStatements(reported.verification)
-      ? (reported.verification?.verifiedIndex ?? [])
+      ? reported.verification.verifiedIndex
       : [],
   );
   return indexes.length === 0 ? null : Math.min(...indexes);
 }
 
 export function mayBeCompared({ reported }: VerifiedPeer): boolean {
-  return reported?.isCurrent === true && reported.verification?.reseed === null;
+  return reported?.isCurrent === true && reported.verification.reseed === null;
 }

@@ -64,8 +64,8 @@ export class TakeOvers {
   ): void {
     this.#isCopied = false;
     const source = others.find(({ id }) => id === origin?.takenBy)?.reported;
-    if (origin === null || source?.role !== 'replica' || source.verification === undefined) return;
-    const { verifiedIndex, retried, guessed = [] } = source.verification;
+    if (origin === null || source?.role !== 'replica') return;
+    const { verifiedIndex, retried, guessed } = source.verification;
     if (!hasPassed(source.verification, origin.index))
       this.#own.apply({ kind: 'fell-back', to: verifiedIndex });
     const guesses = guessed.map(({ table, first, last }) => ({
@@ -96,6 +96,6 @@ export class TakeOvers {
     const upTo = own.inherited?.upTo;
     if (upTo === undefined || this.#own.isOwing(upTo)) return false;
     const all = [own, ...others.map(({ reported }) => reported?.verification)];
-    return all.every((one) => one && hasPassed(one, upTo) && !one.disputes?.length);
+    return all.every((one) => one && hasPassed(one, upTo) && !one.disputes.length);
   }
 }

@@ -20,7 +20,7 @@ const stateSchema = z.object({
       primary: z.string(),
     })
     .nullable(),
-  // Version 0.2.0 ignores the fields below.
+  // A file of version 0.2.0 lacks the fields below.
   damage: z.string().nullable().default(null),
   disputes: z
     .array(
@@ -38,7 +38,7 @@ const stateSchema = z.object({
     .object({ first: z.number(), last: z.number(), tables: z.array(z.string()).nullable() })
     .nullable()
     .default(null),
-  // Version 0.3.0 ignores the fields below.
+  // A file of version 0.3.0 lacks the fields below.
   differsIn: z.array(z.string()).default([]),
   guessed: z
     .array(

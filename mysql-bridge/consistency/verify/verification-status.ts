@@ -46,20 +46,20 @@ export interface VerificationStatus {
   readonly reseed: PendingReseed | null;
   /** On the primary, why a difference could not be repaired now; otherwise null. */
   readonly pausedBecause: string | null;
-  /** On the primary, the progress of a long comparison. Version 0.2.0 and earlier omit it. */
-  readonly progress?: CheckProgress | null;
+  /** On the primary, the progress of a long comparison. */
+  readonly progress: CheckProgress | null;
   /** On the primary, what its last verification could neither confirm nor repair. */
   readonly findings: readonly VerificationFinding[];
-  /** The disputes that this node found as the primary. Version 0.2.0 omits this and `retried`. */
-  readonly disputes?: readonly Dispute[];
-  readonly retried?: RetriedRows | null;
-  /** The tables with rows that this node has yet to compare. Version 0.3.0 and earlier omit it. */
-  readonly guessed?: readonly GuessedTable[];
-  /** Why all data of this node has to be compared. Version 0.3.0 and earlier omit it. */
-  readonly doubt?: Doubt | null;
-  /** The objects in which this replica is known to differ. Version 0.3.0 and earlier omit it. */
-  readonly differsIn?: readonly string[];
-  /** The first few. Version 0.7.0 and earlier omit this and the fields below. */
+  /** The disputes that this node found as the primary. */
+  readonly disputes: readonly Dispute[];
+  readonly retried: RetriedRows | null;
+  /** The tables with rows that this node has yet to compare. */
+  readonly guessed: readonly GuessedTable[];
+  /** Why all data of this node has to be compared. */
+  readonly doubt: Doubt | null;
+  /** The objects in which this replica is known to differ. */
+  readonly differsIn: readonly string[];
+  /** The first few. Version 0.7.0 omits this and the fields below. */
   readonly open?: readonly OpenObject[];
   /** It was the primary up to this log index, and its successor may have other results. */
   readonly ledUpTo?: number | null;
@@ -83,7 +83,6 @@ export interface VerifiedPeer {
     readonly appliedIndex: number;
     /** It is an undamaged replica that applies the log, and is at most a few seconds behind. */
     readonly isCurrent: boolean;
-    /** Absent on nodes of version 0.1.0. */
-    readonly verification: VerificationStatus | undefined;
+    readonly verification: VerificationStatus;
   } | null;
 }

@@ -19,7 +19,7 @@ export function hasPassed(status: VerificationStatus, index: number): boolean {
 
 /** The tables with retried or guessed rows up to this index. Null stands for all tables. */
 export function uncomparedTables(
-  { retried, guessed = [] }: Pick<VerificationStatus, 'guessed' | 'retried'>,
+  { retried, guessed }: Pick<VerificationStatus, 'guessed' | 'retried'>,
   index: number = Infinity,
 ): readonly string[] | null {
   const retries = retried && retried.first <= index ? retried.tables : [];
@@ -36,8 +36,8 @@ export function isSuccessorVerified(
   const { id, status } = former;
   return (
     [status, primary].every((one) => hasPassed(one, ledUpTo)) &&
-    (status.open ?? []).length + (status.disputes ?? []).length === 0 &&
-    !isDisputing(primary.disputes ?? [], id) &&
+    (status.open ?? []).length + status.disputes.length === 0 &&
+    !isDisputing(primary.disputes, id) &&
     !primary.inherited &&
     uncomparedTables(primary, ledUpTo)?.length === 0
   );

@@ -200,7 +200,7 @@ export class Verifier {
     );
     // A replica may have missed the round that settled its open objects.
     const isOutdated = ({ id, reported }: VerifiedPeer): boolean =>
-      Boolean(reported?.verification?.open?.length) && this.openOn(id).length === 0;
+      Boolean(reported?.verification.open?.length) && this.openOn(id).length === 0;
     this.#owe(
       ready.filter((peer) => isRecheckDue || isOutdated(peer)).map(({ id }) => id),
       own,

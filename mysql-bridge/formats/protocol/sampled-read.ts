@@ -17,9 +17,9 @@ export interface SampledRead {
    * their count on, as a client with query attributes sends them, and always with their types.
    */
   readonly parameters: string | null;
-  /** Whether the primary has returned a row, and how long it took. Version 0.6.0 says neither. */
-  readonly hasRows?: boolean;
-  readonly tookMs?: number;
+  /** Whether the primary has returned a row, and how long it took. */
+  readonly hasRows: boolean;
+  readonly tookMs: number;
 }
 
 export type CapturedRead = Omit<SampledRead, 'shape' | 'tookMs'>;

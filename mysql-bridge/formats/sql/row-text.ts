@@ -5,8 +5,8 @@ import { jsonTypesChecksumSql } from './json-types.ts';
 // expression gives the same text. It depends on no collation, session setting or version of MySQL.
 
 /**
- * Version 0.3.0 and earlier compute format 1. It lacks the types within JSON documents, the number
- * of an ENUM value, and sometimes the last digit of a DOUBLE.
+ * The fingerprints that imports store are in format 1. It lacks the types within JSON documents,
+ * the number of an ENUM value, and sometimes the last digit of a DOUBLE.
  */
 export type RowFormat = 1 | 2;
 export const currentRowFormat: RowFormat = 2;

@@ -217,7 +217,7 @@ export class ReplicaWarmer {
       deadlyShapes: this.#deadlyShapes,
     });
     run.hasAsked = true;
-    if (run.supply !== null) run.meter.repeatableShare = run.supply.repeatableShare ?? 1;
+    if (run.supply !== null) run.meter.repeatableShare = run.supply.repeatableShare;
     return run.supply;
   }
 

@@ -45,7 +45,7 @@ export async function runRound(
         const misses = await session
           .repeat(read, statementsMax)
           .finally(() => dueMs.delete(session));
-        repeats.push({ misses, tookMs: read.tookMs ?? 1 });
+        repeats.push({ misses, tookMs: read.tookMs });
       }
       await session.reset();
     } catch {

@@ -69,7 +69,7 @@ export class WarmingSession {
     const bytes = after - before;
     if (bytes > 0 && bytes % pageBytesMin === 0) return Math.ceil(bytes / usualPageBytes);
     // A read that no longer finds a row may depend on its session, as through a view.
-    const isSameRead = end !== null && !end.hasFailed && (end.hasRows || read.hasRows !== true);
+    const isSameRead = end !== null && !end.hasFailed && (end.hasRows || !read.hasRows);
     return isSameRead && bytes < pageBytesMin ? 0 : null;
   }
 

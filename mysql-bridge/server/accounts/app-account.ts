@@ -78,7 +78,7 @@ const dynamicPrivileges: readonly string[] = [
 /**
  * Version 0.2.0 and earlier did not give administrators these privileges, so they are granted once.
  * The attribute records that, so that a privilege which a DBA then revokes stays revoked. It is
- * outside the attribute `binraft`, whose unknown keys those versions report as wrong limits.
+ * outside the attribute `binraft`, whose unknown keys count as wrong limits.
  */
 const addedPrivileges = 'REPLICATION SLAVE';
 const addedDynamicPrivileges: readonly string[] = ['APPLICATION_PASSWORD_ADMIN', 'BACKUP_ADMIN'];

@@ -40,7 +40,7 @@ export const manifestSchema = z.object({
   mysqlVersion: z.string(),
   takenBy: z.string(),
   takenAt: z.iso.datetime(),
-  /** The duration of the copy and its verification. Version 0.4.0 and earlier ignore it. */
+  /** The duration of the copy and its verification. Version 0.4.0 and earlier stored none. */
   tookMs: count.optional(),
   /** The root password of the copied server, whose accounts the copy contains. */
   rootPassword: z.string(),

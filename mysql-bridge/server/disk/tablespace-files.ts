@@ -24,10 +24,9 @@ export async function hasDamage(path: string, { page, lost }: DamagedPage): Prom
   const format = pageFormatOf(start);
   if (format === null) return true;
   const content = await readPage(path, page, format.bytes);
-  const use = new PageUse(start, format);
-  // A recipient of version 0.5.0 or earlier reports the pages of an old doublewrite buffer.
-  if (lost === undefined) return !use.isDoublewrite(page) && isDamagedPage(content, page, format);
+  if (lost === undefined) return isDamagedPage(content, page, format);
   if (page === 0) return isBlank(start);
+  const use = new PageUse(start, format);
   const descriptors = use.descriptorPageOf(page);
   use.observe(await readPage(path, descriptors, format.bytes), descriptors);
   return use.space === lost.space && isBlank(content) && use.isInUse(page);

@@ -37,7 +37,7 @@ export const cloneRequestSchema = z.discriminatedUnion('step', [
       .object({
         file: z.string(),
         page: z.int().nonnegative(),
-        /** Version 0.3.0 ignores this, and looks for a wrong checksum. */
+        /** Without it, the page has a wrong checksum. */
         lost: z.object({ what: z.enum(['page', 'file']), space: z.int() }).optional(),
       })
       .nullable(),
@@ -55,8 +55,8 @@ export interface CloneOffer {
   readonly head: ManifestHead;
   /** The size of the donor's data directory, without binlogs. */
   readonly tableBytes: number;
-  /** The part of it that is copied. Version 0.4.0 and earlier omit it. */
-  readonly clonedBytes?: number;
+  /** The part of it that is copied. */
+  readonly clonedBytes: number;
   readonly mebibytesPerSecond: number;
   /** The account with which the recipient logs in to the donor's MySQL. */
   readonly account: { readonly user: string; readonly password: string };

@@ -51,7 +51,7 @@ export class CloneRecipient {
       const { offer } = await this.#askUntil('offer', { step: 'begin', fromIndex });
       const { index } = offer.head;
       await checkSpace(offer.tableBytes);
-      const copy = { index, donor, totalBytes: offer.clonedBytes ?? offer.tableBytes };
+      const copy = { index, donor, totalBytes: offer.clonedBytes };
       logger.info('clone-begun', copy);
       await this.#copy(offer, jobs.track(copy));
       await this.#send({ step: 'report', damagedPage: null });

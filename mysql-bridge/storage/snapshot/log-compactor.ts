@@ -89,7 +89,6 @@ export class LogCompactor {
       logBytes,
       granted,
       everyLogBytes: own.uncompactedBytes,
-      isFirstReleaseLetIn: this.#parts.isFirstReleaseLetIn(),
       own: [own.hold, { by: 'its MySQL', index: isServing ? bridge.status.appliedIndex : 0 }],
     });
     this.#hold = hold;

@@ -24,7 +24,7 @@ const source: SourceState = {
   isSuperReadOnly: false,
   runsEvents: true,
 };
-const nodes = { outdated: [], areOutOfReach: false };
+const nodes = { areOutOfReach: false };
 
 test('the fence and the way back do not need SUPER', () => {
   expect([fenceObstacle(source), wayBackObstacle(source, nodes)]).toEqual([null, null]);
@@ -48,10 +48,6 @@ test.each<[string, Partial<SourceState>]>([
 ])('without %s there is a fence, but no way back', (reason, change) => {
   expect(fenceObstacle({ ...source, ...change })).toBeNull();
   expect(wayBackObstacle({ ...source, ...change }, nodes)).toContain(reason);
-});
-
-test('a node of an earlier release rules out the way back', () => {
-  expect(wayBackObstacle(source, { ...nodes, outdated: ['n3'] })).toContain('upgraded on n3');
 });
 
 test('a table without transactions rules out the way back', () => {

@@ -124,7 +124,11 @@ test.each([
 );
 
 test('a switchover that is called off during the wait for warmth moves nothing', async () => {
-  const planes = new Planes({}, { warmth: { percent: 10, isWarm: false, heldBackBy: null } }, {});
+  const planes = new Planes(
+    {},
+    { warmth: { percent: 10, measuredPercent: 100, isWarm: false, heldBackBy: null } },
+    {},
+  );
 
   const request = { isForwarded: true, isWanted: () => false };
   const report = await planes.operations('n1').transfer(null, request);
@@ -136,7 +140,11 @@ test('a switchover that is called off during the wait for warmth moves nothing',
 });
 
 test('a switchover says so if the leader has lost leadership during the wait for warmth', async () => {
-  const planes = new Planes({}, { warmth: { percent: 10, isWarm: false, heldBackBy: null } }, {});
+  const planes = new Planes(
+    {},
+    { warmth: { percent: 10, measuredPercent: 100, isWarm: false, heldBackBy: null } },
+    {},
+  );
   const isWanted = (): boolean => {
     const status = planes.statuses.get('n1') as NodeStatus;
     planes.statuses.set('n1', { ...status, raft: { ...status.raft, role: 'follower' } });

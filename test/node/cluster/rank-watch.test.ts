@@ -14,7 +14,7 @@ const old: NodeChange = { mysql: { version: '8.0.40' } };
 const full: NodeChange = { space: { level: 'full', refusesWrites: true } };
 const preferred: NodeChange = {
   priority: 5,
-  warmth: { percent: 10, isWarm: false, heldBackBy: null },
+  warmth: { percent: 10, measuredPercent: 100, isWarm: false, heldBackBy: null },
 };
 
 /** The watch of one node, whose transfers end with `outcome` and change nothing. */

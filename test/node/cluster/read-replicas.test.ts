@@ -3,11 +3,11 @@ import type { VerificationStatus } from '../../../mysql-bridge/consistency/verif
 import { findReadReplicas } from '../../../node/cluster/read-replicas.ts';
 import type { ClusterStatus } from '../../../node/cluster/status/node-status.ts';
 import { clusterWith, type NodeChange } from '../../support/cluster-status.ts';
+import { verificationWith } from '../../support/data-states.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 function verification(change: Partial<VerificationStatus> = {}): VerificationStatus {
-  const idle = { reseed: null, pausedBecause: null, findings: [] };
-  return { verifiedIndex: 7, unverifiedStatements: 0, unverifiedSeconds: 0, ...idle, ...change };
+  return verificationWith({ verifiedIndex: 7, ...change });
 }
 
 function node({ mysql, ...change }: NodeChange = {}): NodeChange {

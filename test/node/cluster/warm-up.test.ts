@@ -6,7 +6,7 @@ import { term } from '../../../raft/core/types.ts';
 import { clusterWith, type NodeChange, syncing } from '../../support/cluster-status.ts';
 import { withData } from '../../support/data-states.ts';
 
-const cold = { percent: 10, isWarm: false, heldBackBy: null };
+const cold = { percent: 10, measuredPercent: 100, isWarm: false, heldBackBy: null };
 
 /** Returns after how many seconds the wait ends, if the target answers so at each time. */
 async function secondsWaited(

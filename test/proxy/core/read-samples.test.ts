@@ -114,6 +114,7 @@ function sampled({ readsPerSecond = 1000, perSecond = 20, tookMs = 1, isSuspect 
       const take = sampler.sample();
       clockMs += tookMs;
       take?.(true)?.(() => ({
+        hasRows: true,
         schema: '',
         settings: '',
         sql: 'SELECT 1 FROM t',
@@ -149,7 +150,13 @@ test('under load few texts are examined, but the times stay right and no long re
     },
   });
   sampler.perSecond = 20;
-  const copy = () => ({ schema: '', settings: '', sql: 'SELECT 1 FROM t', parameters: null });
+  const copy = () => ({
+    schema: '',
+    settings: '',
+    sql: 'SELECT 1 FROM t',
+    parameters: null,
+    hasRows: true,
+  });
   const run = (tookMs: number, isRepeatable: boolean): void => {
     const end = sampler.sample();
     clockMs += tookMs;

@@ -1,6 +1,6 @@
 import type { TableName } from '../../../formats/sql/table-sql.ts';
 
-/** A server's estimates for a table. Version 0.4.0 and earlier report only its rows. */
+/** A server's estimates for a table. */
 export interface TableEstimate {
   readonly rows: number;
   /** The size of the rows on disk. */
@@ -19,7 +19,7 @@ export interface TableProgress {
 
 /** One object, or one account as `user@host` with an empty `schema`. */
 export interface DefinedName extends TableName {
-  /** An account's user. Version 0.6.0 and earlier do not say it, and cannot look an account up. */
+  /** An account's user. */
   readonly user?: string | undefined;
 }
 
@@ -59,11 +59,10 @@ export function contentWeightOf(table: TableEstimate, done?: TableProgress): num
   return ofPages + (ofRows - ofPages) * Math.min(1, done.rows / Math.max(1, rows));
 }
 
-/** Divides accounts among requests. A node that cannot look them up reads all for each request. */
+/** Divides accounts among requests. */
 export function accountBatches(
   accounts: readonly DefinedName[],
 ): readonly (readonly DefinedName[])[] {
-  if (accounts.some(({ user }) => user === undefined)) return [accounts];
   const users = Map.groupBy(accounts, ({ user }) => user).values();
   const batches = Map.groupBy(users, (_, at) => Math.floor(at / usersPerRequest));
   return [...batches.values()].map((batch) => batch.flat());

@@ -15,8 +15,8 @@ export interface CanonicalDefinition {
 /**
  * Removes from a definition what may differ between servers with equal data: the next
  * AUTO_INCREMENT value, which a rolled back insert moves on the primary alone; how a column's
- * collation is spelled; whether an event is enabled; and the order of grants. Version 0.2.0
- * compares digests of this text, so new rules belong in `canonicalDefinition`.
+ * collation is spelled; whether an event is enabled; and the order of grants. The digests
+ * must stay those of version 0.7.0, unless `compareMethod` is raised.
  */
 export function comparableText(kind: ObjectKind, text: string): string {
   switch (kind) {

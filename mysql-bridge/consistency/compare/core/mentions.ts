@@ -17,7 +17,7 @@ export interface Mentions {
   readonly hasUndecoded: boolean;
   /** A statement may have changed accounts. */
   readonly hasAccounts: boolean;
-  /** Which ones; without it, any. Version 0.6.0 and earlier ignore it, and answer with all. */
+  /** Which ones; without it, any. */
   readonly accounts?: AccountMentions | undefined;
 }
 

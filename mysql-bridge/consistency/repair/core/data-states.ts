@@ -35,7 +35,7 @@ export const dataRules: Readonly<Record<DataState, DataRules>> = {
   discarded: { mayLead: 'no', mayServe: 'no', mayBeCopied: 'no' },
 };
 
-/** What a node reports about its data. Earlier versions lack some of it. */
+/** What a node reports about its data. One without MySQL lacks some of it. */
 export interface DataFacts {
   /** See `RoleState`. */
   readonly role: string;

@@ -108,7 +108,7 @@ function planForStuck(
   );
   if (surplusErrors.has(number) && !isAlone && (needsPrimary || !facts.isLogWhole))
     return keep(`it may hold data that ${primary.id} has lost; ${operatorDecides}`);
-  if (needsPrimary && primary.verifiedIndex !== null) {
+  if (needsPrimary) {
     const reason = `it cannot apply ${gtid}: error ${number}: ${messageWithoutValues(error)}`;
     const first = Math.min(primary.verifiedIndex + 1, fromIndex);
     return {

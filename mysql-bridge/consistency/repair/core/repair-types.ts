@@ -59,7 +59,7 @@ export interface RepairStatus {
   readonly damage: string | null;
   /** False while the node leaves leadership to a node with better data. */
   readonly mayLead: boolean;
-  /** Present while the data is marked for rebuild. Version 0.3.0 does not send it. */
+  /** Present while the data is marked for rebuild. */
   readonly marked?: MarkedStatus;
 }
 
@@ -101,8 +101,7 @@ export interface PeerServer extends NonNullable<OtherServer['server']> {
   readonly isHealthyStandby: boolean;
   /** The number of nodes that would be a better primary. */
   readonly rank: number;
-  /** Null for version 0.1.0, which neither verifies statements nor reseeds replicas. */
-  readonly verifiedIndex: number | null;
+  readonly verifiedIndex: number;
   /** It has found that this node's data differs from its own, and nobody knows which is right. */
   readonly isDisputing: boolean;
 }

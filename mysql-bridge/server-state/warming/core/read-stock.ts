@@ -23,11 +23,8 @@ export interface ReadDelivery {
   readonly available: number;
   /** The rate of all reads on the primary, sampled or not. */
   readonly readsPerSecond: number;
-  /**
-   * The share of their time that has lately gone to reads of the kinds that are sampled. Version
-   * 0.6.0 does not measure it.
-   */
-  readonly repeatableShare?: number;
+  /** The share of their time that has lately gone to reads of the kinds that are sampled. */
+  readonly repeatableShare: number;
 }
 
 export const stockLimits = {

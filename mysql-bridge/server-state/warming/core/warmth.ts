@@ -7,8 +7,8 @@ export interface WarmthStatus {
    * replica's disk. Null if less than half of that time was measured in the last five minutes.
    */
   readonly percent: number | null;
-  /** The share that was measured; null without any reads. Absent in version 0.6.0. */
-  readonly measuredPercent?: number | null;
+  /** The share that was measured; null without any reads. */
+  readonly measuredPercent: number | null;
   /** Nearly all reads were measured, if there are any, and more warming would gain little. */
   readonly isWarm: boolean;
   /** Why the replica does not warm, or only slowly; null if nothing holds it back. */
@@ -61,7 +61,7 @@ export class WarmthMeter {
     this.#window = [...this.#window, ...added].slice(-windowReads);
   }
 
-  percents(nowMs: number): Required<Pick<WarmthStatus, 'percent' | 'measuredPercent'>> {
+  percents(nowMs: number): Pick<WarmthStatus, 'percent' | 'measuredPercent'> {
     const { all, measured, hits } = this.#weights(nowMs);
     if (all === 0) return { percent: null, measuredPercent: this.repeatableShare < 0.5 ? 0 : null };
     const percentOf = (weight: number): number =>

@@ -183,8 +183,6 @@ export function isWithinLimits(
 
 /** Returns the hold with the lowest index. The log may be compacted up to that index. */
 export function oldestHold(facts: {
-  /** Nodes of version 0.1.0a may be members, or come back. They cannot be seeded. */
-  readonly isFirstReleaseLetIn: boolean;
   readonly logBytes: number;
   /** 0: the log is kept whole. */
   readonly everyLogBytes: number;
@@ -195,8 +193,6 @@ export function oldestHold(facts: {
   const { logBytes, everyLogBytes, own, granted } = facts;
   if (everyLogBytes === 0 || logBytes <= everyLogBytes)
     return { by: 'snapshots.everyLogMiB', index: 0 };
-  if (facts.isFirstReleaseLetIn)
-    return { by: 'version 0.1.0a, until binraft require-tls', index: 0 };
   return oldestOf([...own, ...granted]);
 }
 

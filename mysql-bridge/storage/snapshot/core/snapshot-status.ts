@@ -11,7 +11,7 @@ export interface SnapshotLabel {
   readonly mysqlVersion: string;
 }
 
-/** `takenAt` is when the copy began. Version 0.4.0 and earlier do not record its duration. */
+/** `takenAt` is when the copy began. Version 0.4.0 and earlier did not store its duration. */
 export interface TimedSnapshot extends SnapshotLabel {
   readonly tookMs?: number | undefined;
 }
@@ -59,8 +59,8 @@ export const verifyRateFactor = 4;
 export interface CopyProgress extends TransferProgress {
   readonly donor: string;
   readonly stage: 'copying' | 'verifying';
-  /** The rate limit, which MySQL exceeds if it is low. Version 0.4.0 and earlier omit it. */
-  readonly bytesPerSecondMax?: number;
+  /** The rate limit, which MySQL exceeds if it is low. */
+  readonly bytesPerSecondMax: number;
 }
 
 /** The former data directory of MySQL, which a rebuild has kept for the operator. */
@@ -89,7 +89,7 @@ export interface SnapshotStatus {
   readonly readers: readonly ReaderPosition[];
   /** The hold that limits compaction; null before the first poll. */
   readonly logHold: LogHold | null;
-  // Version 0.2.0, earlier versions and witnesses omit the following fields.
+  // Witnesses omit the following fields.
   readonly taking?: CopyProgress | null;
   /** Whether the node always keeps a snapshot, and takes new ones by itself. */
   readonly isStanding?: boolean;
@@ -98,14 +98,14 @@ export interface SnapshotStatus {
   /** The node that is cloning this node's MySQL. */
   readonly clonedBy?: string | null;
   readonly setAside?: SetAsideData | null;
-  /** See `confirmedMs` of `ComparedClock`. Version 0.6.0 and earlier omit it. */
+  /** See `confirmedMs` of `ComparedClock`. */
   readonly confirmedClockMs?: number | null;
 }
 
 /** Another member, as far as snapshots and compaction depend on it. */
 export interface SnapshotPeer {
   readonly id: string;
-  /** Null if the member does not answer, or runs version 0.1.0a, which has no snapshots. */
+  /** Null if the member does not answer, or is in degraded mode. */
   readonly reported: {
     readonly isLeader: boolean;
     readonly isPrimary: boolean;

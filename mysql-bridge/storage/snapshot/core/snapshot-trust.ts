@@ -17,7 +17,7 @@ export function joinSuspicions(all: readonly Suspicions[]): Suspicions {
 
 /**
  * A barrier is kept among the suspicions, under a name that no node can have. So every node and
- * every backup keeps it and passes it on, including version 0.1.0b, which knows no barriers.
+ * every backup keeps it and passes it on.
  */
 export function barrierName({ first, last }: ReplayBarrier): string {
   return `log:${first}-${last}`;

@@ -59,28 +59,6 @@ test('a full comparison reads each account once, in small requests', async () =>
   expect(nodes[0].accountsRead).toEqual([250, 250, 250, 250]);
 });
 
-test.for([0, 1, 2] as const)(
-  'beside a node of version 0.6.0, as number %i, all accounts are read once',
-  async (old) => {
-    const nodes = nodesWithAccounts();
-    nodes[old].readsAllAccounts = true;
-    expect(await differences(nodes, scopeAfter('CREATE USER u7'))).toEqual([]);
-    expect(nodes[old].accountsRead).toEqual([userCount]);
-
-    nodes[2].accounts.delete('u7@%');
-    expect(await differences(nodes, scopeAfter('CREATE USER u7'))).toEqual(['u7@% on n3']);
-  },
-);
-
-test('a node that returns to version 0.6.0 during a comparison causes no difference', async () => {
-  const nodes = nodesWithAccounts();
-  nodes[1].onAsk = ({ name, with: asked }) => {
-    nodes[1].readsAllAccounts = name === 'objects' && asked.isListOnly !== true;
-    return undefined;
-  };
-  expect(await differences(nodes, scopeAfter('CREATE USER u7'))).toEqual([]);
-});
-
 test('a comparison settles the dispute about an account only if it has read that account', () => {
   const recheck = { disputes: [], retried: null, doubts: new Map(), situation: '' };
   const covers = coverTest(recheckScope({ ...recheck, differing: ['anna@%', 'shop.bob'] }));

@@ -73,12 +73,3 @@ test('a difference between two servers of one MySQL version is certain', () => {
     'different',
   );
 });
-
-test('a node of release 0.2.0 equals a newer node that prints the same, and is not blamed otherwise', () => {
-  const primary = printed('table', '`m` int', '9.7.4');
-  const replica = printed('table', '`m` int DEFAULT NULL', '9.7.4');
-  const old = { digest: replica.digest };
-  expect(outcomeOf(primary, replica, old)).toBe('equal');
-  expect(outcomeOf(primary, old, old)).toBe('unknown');
-  expect(outcomeOf(primary, old, undefined)).toBe('different');
-});

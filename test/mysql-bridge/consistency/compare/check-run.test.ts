@@ -43,10 +43,11 @@ test.for([
   ['missing', (rows: Map<number, string>) => rows.delete(3333), 'id > 3332 and id <= 3333'],
   ['one too many', (rows: Map<number, string>) => rows.set(9999, 'more'), 'id > 5000'],
 ] as const)(
-  'a row that is %s on a follower is named, and that server rebuilt',
+  'a row that is %s on a follower is named, and a server that SQL cannot repair is rebuilt',
   async ([, harm, keys]) => {
     const nodes = three();
     harm(nodes[1].rows);
+    nodes[1].fault = (name) => (name === 'repair' ? ['never', 'shop.orders has a trigger'] : null);
     const report = await check(nodes);
     expect(report).toMatchObject({
       outcome: 'differ',
@@ -99,7 +100,6 @@ test('a differing definition is reported, and the rows of that table are not com
 test('a definition that statements keep changing is not compared, and no node is rebuilt', async () => {
   const nodes = three();
   nodes[2].definition = 'CREATE OTHER TABLE';
-  nodes[1].lacksRevision = false;
   nodes[1].isChanged = () => true;
 
   expect(await check(nodes)).toMatchObject({
@@ -107,12 +107,10 @@ test('a definition that statements keep changing is not compared, and no node is
     notCompared: [{ name: 'shop.orders', reason: expect.stringContaining('kept changing it') }],
     rebuilds: [],
   });
-  expect(nodes[0].asked).not.toContain('changed');
 });
 
 test('rows of a table that statements keep changing are not compared, and are not repaired', async () => {
   const nodes = three();
-  for (const node of nodes) node.lacksRevision = false;
   nodes[2].rows.set(7, 'of another table');
   nodes[0].isChanged = () => true;
 
@@ -126,7 +124,6 @@ test('rows of a table that statements keep changing are not compared, and are no
 test('a differing definition counts once no statement has changed it since the first of two reads', async () => {
   const nodes = three();
   nodes[2].definition = 'CREATE OTHER TABLE';
-  nodes[0].lacksRevision = false;
   const statementIndex = nodes[0].index + 3;
   nodes[0].isChanged = (_, after) => after < statementIndex;
 
@@ -136,7 +133,7 @@ test('a differing definition counts once no statement has changed it since the f
 });
 
 test.for([
-  ['unreachable', 'n3 runs an older version'],
+  ['unreachable', 'n3 does not answer'],
   ['moment', 'n3 is behind'],
 ] as const)(
   'a node that cannot be compared is named, and nothing is called equal: %s',
@@ -154,17 +151,20 @@ test.for([
   },
 );
 
-test('a node that computes checksums in an older way is not compared, and not rebuilt', async () => {
-  const nodes = three();
-  nodes[2].lacksMethod = true;
-  nodes[2].definition = 'another digest of the same table';
-  expect(await check(nodes)).toMatchObject({
-    outcome: 'not-compared',
-    nodes: ['n1', 'n2'],
-    notCompared: [{ node: 'n3', reason: 'n3 runs an older version' }],
-    rebuilds: [],
-  });
-});
+test.for([{ method: 1 }, { revision: 4 }])(
+  'a node that names %o is not compared, and not rebuilt',
+  async (named) => {
+    const nodes = three();
+    Object.assign(nodes[2], named);
+    nodes[2].definition = 'another digest of the same table';
+    expect(await check(nodes)).toMatchObject({
+      outcome: 'not-compared',
+      nodes: ['n1', 'n2'],
+      notCompared: [{ node: 'n3', reason: 'n3 runs another version of binraft' }],
+      rebuilds: [],
+    });
+  },
+);
 
 test('a table that cannot be compared is named with its reason', async () => {
   const nodes = three();
@@ -229,7 +229,6 @@ test('a backlog of statements about small tables asks nothing that a full check 
     const nodes = three(10);
     const requests: string[] = [];
     for (const node of nodes) {
-      node.lacksRevision = false;
       node.tables = new Map(Array.from({ length: 150 }, (_, at) => [`t${at}`, 0]));
     }
     nodes[1].onAsk = ({ name, with: details }) => {
@@ -246,21 +245,20 @@ test('a backlog of statements about small tables asks nothing that a full check 
   expect(backlog).toEqual((await requestsOf({})).filter((one) => !one.startsWith('["indexes"')));
 });
 
-test.for([
-  [false, 2],
-  [true, 1],
-] as const)(
-  'with an older node (%s), rows are hashed in format %i',
-  async ([isOlder, rowFormat]) => {
-    const nodes = three(10);
-    for (const node of nodes) node.lacksRevision = isOlder && node.id === 'n3';
-    const requests: unknown[] = [];
-    nodes[1].onAsk = (request) => void requests.push(request.with);
-    await check(nodes);
-    expect(requests).toContainEqual(expect.objectContaining({ rowFormat }));
-    expect(nodes[1].asked.includes('indexes')).toBe(!isOlder);
-  },
-);
+test('requests have the fields that version 0.7.0 reads', async () => {
+  const nodes = three(10);
+  const requests: unknown[] = [];
+  for (const node of nodes) node.onAsk = (request) => void requests.push(request);
+
+  await check(nodes);
+
+  for (const [name, fields] of [
+    ['begin', { method: 2, isPolling: true }],
+    ['lead', { rowFormat: 2 }],
+    ['join', { rowFormat: 2 }],
+  ] as const)
+    expect(requests).toContainEqual({ name, session: '', with: expect.objectContaining(fields) });
+});
 
 /** Its time passes only in delays of less than the poll of a request, which end at once. */
 class SkippingClock extends FakeClock {
@@ -314,7 +312,8 @@ test('the progress of a check counts bytes and indexes as well as rows', async (
 
   await check(nodes, { onProgress });
 
-  expect(shares).toEqual([expect.closeTo(0, 1), expect.closeTo(0.55, 1)]);
+  // The pages are verified before the rows are read.
+  expect(shares).toEqual([0, 0, 0.55].map((share) => expect.closeTo(share, 1)));
   const indexed = { rows: 1e6, indexes: 4 };
   expect(contentWeightOf(indexed, { pages: 0, rows: 1e6 })).toBeLessThan(weightOf([indexed]) / 3);
 });

@@ -26,7 +26,7 @@ function primary() {
     comparer.reply({
       name: 'begin',
       session,
-      with: { isBackground: true, isYielding, isUrgent, method: compareMethod },
+      with: { isBackground: true, isYielding, isUrgent, isPolling: true, method: compareMethod },
     });
   return { clock, comparer, begin };
 }

@@ -62,7 +62,7 @@ test('a row is hashed with its bytes, its NULLs and the lengths of its strings',
   );
 });
 
-test('format 1 hashes a row as version 0.3.0 does', () => {
+test('format 1 hashes a row as the stored fingerprints of imports expect', () => {
   const columns = [column('d', 'double'), column('e', 'enum'), column('j', 'json')];
   expect(planTable(table({ columns }), 1).rowSql).toBe(
     "CONCAT_WS(',', `d` * 1e0, CAST(`e` AS BINARY), SHA2(`j`, 256), ISNULL(`d`), ISNULL(`e`), ISNULL(`j`), LENGTH(CAST(`e` AS BINARY)))",

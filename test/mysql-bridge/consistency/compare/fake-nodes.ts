@@ -34,8 +34,6 @@ export class FakeNode implements ComparedNode {
   readonly accounts: Map<string, string> = new Map();
   /** How many accounts each request for definitions has read. */
   readonly accountsRead: number[] = [];
-  /** Makes it a node of version 0.6.0, which cannot look accounts up. */
-  readsAllAccounts = false;
   readonly asked: string[] = [];
   readonly rebuiltFor: string[] = [];
   /** Called for each request. It may return a fault, which replaces the response. */
@@ -47,10 +45,8 @@ export class FakeNode implements ComparedNode {
   /** The answer to `progress`. */
   work = 0;
   index = 7;
-  /** Makes it a node of version 0.1.0, which names no method of comparison. */
-  lacksMethod = false;
-  /** Makes it a node of version 0.2.0, which cannot repair rows. */
-  lacksRevision = true;
+  method: number = compareMethod;
+  revision: number = compareRevision;
   /** The rows as an open repair has changed them. */
   #repairing: Map<number, string> | null = null;
 
@@ -74,11 +70,7 @@ export class FakeNode implements ComparedNode {
   #answer(request: CompareRequest): CompareAnswers[CompareName] {
     switch (request.name) {
       case 'begin':
-        return {
-          role: this.role,
-          ...(!this.lacksMethod && { method: compareMethod }),
-          ...(!this.lacksRevision && { revision: compareRevision }),
-        };
+        return { role: this.role, method: this.method, revision: this.revision };
       case 'hold':
         return { gtids: '' };
       case 'lead':
@@ -86,7 +78,7 @@ export class FakeNode implements ComparedNode {
         this.onView();
         return { gtids: '', index: this.index };
       case 'objects': {
-        const alike = { kind: 'table', schema: 'shop', digest: this.definition } as const;
+        const alike = { kind: 'table', schema: 'shop', ...digestsOf(this.definition) } as const;
         const objects = [...this.tables]
           .map(([name, writtenMs]) => ({
             ...alike,
@@ -133,12 +125,12 @@ export class FakeNode implements ComparedNode {
   #accountsFor(request: CompareRequest<'objects'>['with']): readonly ObjectDigest[] {
     const { wanted, mentions, isListOnly } = request;
     if (wanted.length > 0 || mentions?.hasAccounts === false) return [];
-    const users = this.readsAllAccounts ? undefined : mentions?.accounts?.users;
+    const users = mentions?.accounts?.users;
     const found = [...this.accounts].flatMap(([name, digest]) => {
       const [user = ''] = name.split('@');
-      const account = { kind: 'account', schema: '', name, digest } as const;
+      const account = { kind: 'account', schema: '', name, ...digestsOf(digest) } as const;
       if (users?.includes(user) === false) return [];
-      return this.readsAllAccounts ? account : { ...account, user };
+      return { ...account, user };
     });
     if (!isListOnly) this.accountsRead.push(found.length);
     return found;
@@ -162,6 +154,11 @@ export class FakeNode implements ComparedNode {
       .filter(([key]) => key > low && key <= high)
       .sort(([left], [right]) => left - right);
   }
+}
+
+function digestsOf(text: string): Pick<ObjectDigest, 'digest' | 'canonical'> {
+  const canonical = { text, outline: text, unprintable: '', mysqlVersion: '9.7.4' };
+  return { digest: text, canonical };
 }
 
 /**

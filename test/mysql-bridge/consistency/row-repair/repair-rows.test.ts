@@ -9,9 +9,7 @@ import { keepPrimary } from '../../../../mysql-bridge/consistency/compare/keep-p
 import { type FakeNode, InstantClock, threeNodes } from '../compare/fake-nodes.ts';
 
 function three(rowCount = 200): ReturnType<typeof threeNodes> {
-  const nodes = threeNodes(rowCount);
-  for (const node of nodes) node.lacksRevision = false;
-  return nodes;
+  return threeNodes(rowCount);
 }
 
 function check(nodes: readonly FakeNode[]): Promise<CheckReport> {

@@ -55,6 +55,7 @@ test.each<[string, readonly RowRepairStep[], readonly string[]]>([
   });
   const begin = {
     step: 'begin',
+    rowFormat: 2,
     primary: 'n1',
     gtids: '',
     tables: [table],

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { scopeOf } from '../../../../mysql-bridge/consistency/compare/core/statement-scope.ts';
 import { formerPrimaryOn } from '../../../../mysql-bridge/consistency/verify/former-primary.ts';
 import type { VerifiedPeer } from '../../../../mysql-bridge/consistency/verify/verification-status.ts';
+import { verificationWith } from '../../../support/data-states.ts';
 
 // The statement at log index 50 has touched shop.a. The former primary is n2.
 
@@ -18,7 +19,7 @@ test.for([
   ['it does not say that it has led', 'shop.a', undefined, { inherited }, 'unheard'],
 ] as const)('a former primary differs, and %s', ([, name, ledUpTo, primary, expected]) => {
   const peers = [{ id: 'n2', reported: { verification: { ledUpTo } } } as VerifiedPeer];
-  const facts = { runs, peers, primary, compared: ['n1', 'n2'] };
+  const facts = { runs, peers, primary: verificationWith(primary), compared: ['n1', 'n2'] };
 
   expect(formerPrimaryOn({ name, odd: ['n2'] }, undefined, facts)).toBe(expected);
 });
@@ -32,7 +33,12 @@ test.for([
   'another replica differs after a failover, and %s',
   ([, name, earlier, back, expected]) => {
     const peers = [{ id: 'n2', reported: { verification: { ledUpTo: 60 } } } as VerifiedPeer];
-    const facts = { runs, peers, primary: { inherited }, compared: ['n1', 'n3', ...back] };
+    const facts = {
+      runs,
+      peers,
+      primary: verificationWith({ inherited }),
+      compared: ['n1', 'n3', ...back],
+    };
 
     expect(formerPrimaryOn({ name, odd: ['n3'] }, earlier, facts)).toBe(expected);
   },

@@ -6,17 +6,11 @@ import type {
   VerificationStatus,
 } from '../../../../mysql-bridge/consistency/verify/verification-status.ts';
 import { isSuccessorVerified } from '../../../../mysql-bridge/consistency/verify/verified-state.ts';
+import { verificationWith } from '../../../support/data-states.ts';
 
 type Changes = Partial<VerificationStatus>;
 
-const verified: VerificationStatus = {
-  verifiedIndex: 50,
-  unverifiedStatements: 0,
-  unverifiedSeconds: 0,
-  reseed: null,
-  pausedBecause: null,
-  findings: [],
-};
+const verified = verificationWith({ verifiedIndex: 50 });
 const waiting: Changes = { unverifiedStatements: 1 };
 const retried: Changes = { retried: { first: 60, last: 60, tables: null } };
 const guessed: Changes = {

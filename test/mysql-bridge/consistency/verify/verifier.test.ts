@@ -6,6 +6,7 @@ import type { VerificationParts } from '../../../../mysql-bridge/consistency/ver
 import { VerificationState } from '../../../../mysql-bridge/consistency/verify/verification-state.ts';
 import type { VerifiedPeer } from '../../../../mysql-bridge/consistency/verify/verification-status.ts';
 import { Verifier } from '../../../../mysql-bridge/consistency/verify/verifier.ts';
+import { verificationWith } from '../../../support/data-states.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { threeNodes } from '../compare/fake-nodes.ts';
 
@@ -13,15 +14,8 @@ const comparisonMs = scaledDeadline(10_000);
 const mysqlVersion = '8.4.0';
 
 function peer(id: string, isInDoubt: boolean): VerifiedPeer {
-  const verification = {
-    verifiedIndex: 0,
-    unverifiedStatements: 0,
-    unverifiedSeconds: 0,
-    reseed: null,
-    pausedBecause: null,
-    findings: [],
-    doubt: isInDoubt ? { id: 1, reason: 'sql_log_bin was set' } : null,
-  };
+  const doubt = isInDoubt ? { id: 1, reason: 'sql_log_bin was set' } : null;
+  const verification = verificationWith({ doubt });
   return {
     id,
     reported: { role: 'replica', mysqlVersion, appliedIndex: 0, isCurrent: true, verification },

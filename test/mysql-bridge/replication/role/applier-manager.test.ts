@@ -10,8 +10,6 @@ import { replica, type TestNode } from './test-bridge.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const gtid = `${uuid}:5`;
-/** A primary of version 0.1.0, which cannot reseed replicas. */
-const healthy = { ...healthyPrimary, verifiedIndex: null };
 
 /** The applier of this node meets an error at the same transaction, whatever is tried. */
 function stop(node: TestNode, number: number, error = 'why'): void {
@@ -73,14 +71,14 @@ test('differing data is rebuilt once, in its turn, and never again, even after a
   const node = await replica();
   const { world } = node;
   world.others = [
-    { id: 'n2', server: healthy },
+    { id: 'n2', server: healthyPrimary },
     { id: 'n3', server: null },
   ];
   stop(node, 1062);
 
   await node.pass(60_000);
   const waiting = node.bridge.status;
-  world.others = world.others.map(({ id }) => ({ id, server: healthy }));
+  world.others = world.others.map(({ id }) => ({ id, server: healthyPrimary }));
   await node.pass(10_000);
   const rebuilds = world.calls.taken().filter((call) => call === 'rebuild');
   stop(node, 1062);
@@ -129,7 +127,7 @@ test('a leader that cannot apply the log abdicates only if another member has ap
 
 test('a server is not rebuilt without free space for a second copy', async () => {
   await using node = await replica();
-  node.world.others = [{ id: 'n2', server: healthy }];
+  node.world.others = [{ id: 'n2', server: healthyPrimary }];
   node.world.server.spaceFault = 'no room';
   stop(node, 1062);
 

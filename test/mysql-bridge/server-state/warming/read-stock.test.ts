@@ -8,7 +8,8 @@ import {
 const { quarantineMs } = stockLimits;
 
 function samples(shapes: readonly number[], sql = 'SELECT') {
-  const reads = shapes.map((shape) => ({ shape, schema: '', settings: '', sql, parameters: null }));
+  const read = { schema: '', settings: '', sql, parameters: null, hasRows: true, tookMs: 1 };
+  const reads = shapes.map((shape) => ({ ...read, shape }));
   return { reads, count: reads.length, tookMs: reads.length, unrepeatableMs: 0 };
 }
 

@@ -8,7 +8,13 @@ import {
 } from '../../../../mysql-bridge/server-state/warming/core/pace.ts';
 import { WarmthMeter } from '../../../../mysql-bridge/server-state/warming/core/warmth.ts';
 
-const busy = { unseen: 50, available: 10, readsPerSecond: 5000, missesPerSecond: 0 };
+const busy = {
+  repeatableShare: 1,
+  unseen: 50,
+  available: 10,
+  readsPerSecond: 5000,
+  missesPerSecond: 0,
+};
 const roomy = { isFull: false };
 
 function meterOf({ hits = 0, misses = 0, failures = 0 }) {

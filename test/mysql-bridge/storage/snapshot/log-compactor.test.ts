@@ -78,7 +78,6 @@ function laggingNode(lag: number, { isHeldLogFixed = true, space = 1e12, tables 
     },
     lostIndex: () => null,
     logBytesAfter: async (index: number) => log.lastIndex - Math.max(index, log.firstIndex - 1),
-    isFirstReleaseLetIn: () => false,
     clock: {
       monotonicMs: () => time.hours * hourMs,
       wallMs: () => (time.hours + time.aheadHours) * hourMs,

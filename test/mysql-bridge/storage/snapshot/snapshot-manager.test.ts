@@ -118,7 +118,6 @@ async function managerOf(directory: string, how: { copies: 'at once' | 'never' }
     peers: () => Promise.resolve([]),
     nextPoll: (signal: AbortSignal) => clock.delay(pollMs, { signal }).then(() => []),
     replicas: () => [],
-    isFirstReleaseLetIn: () => false,
     clock,
     logger: silentLogger,
   } as unknown as SnapshotParts;

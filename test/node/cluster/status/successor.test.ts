@@ -3,6 +3,7 @@ import type { VerificationStatus } from '../../../../mysql-bridge/consistency/ve
 import type { MemberStatus, MySqlStatus } from '../../../../node/cluster/status/node-status.ts';
 import { awaitedSuccessor, chooseSuccessor } from '../../../../node/cluster/status/successor.ts';
 import { clusterWith, syncing } from '../../../support/cluster-status.ts';
+import { verificationWith } from '../../../support/data-states.ts';
 import { nodeStatus } from '../../../support/node-status.ts';
 
 function member(id: string, mysql: Partial<MySqlStatus> = {}): MemberStatus {
@@ -47,15 +48,7 @@ test('a node that does not answer, or reports no lag, is left to Raft', () => {
 });
 
 function verifying(id: string, change: Partial<VerificationStatus>): MemberStatus {
-  const verification = {
-    verifiedIndex: 7,
-    unverifiedStatements: 0,
-    unverifiedSeconds: 0,
-    reseed: null,
-    pausedBecause: null,
-    findings: [],
-    ...change,
-  };
+  const verification = verificationWith({ verifiedIndex: 7, ...change });
   return { kind: 'reached', id, status: { ...nodeStatus({ node: id }), verification } };
 }
 

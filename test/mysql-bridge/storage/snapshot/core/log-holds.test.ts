@@ -187,15 +187,14 @@ test('the newest position of a reader counts for three days', () => {
 test.each([
   [{}, 7],
   [{ granted: [] }, 9],
-  [{ isFirstReleaseLetIn: true }, 0],
   [{ logBytes: 10 }, 0],
   [{ everyLogBytes: 0 }, 0],
 ])('with %j the log may be compacted up to %i', (facts, index) => {
   const holds = { own: [{ by: 'a snapshot', index: 9 }], granted: [{ by: 'n2', index: 7 }] };
 
-  expect(
-    oldestHold({ isFirstReleaseLetIn: false, logBytes: 11, everyLogBytes: 10, ...holds, ...facts }),
-  ).toMatchObject({ index });
+  expect(oldestHold({ logBytes: 11, everyLogBytes: 10, ...holds, ...facts })).toMatchObject({
+    index,
+  });
 });
 
 const [ample, short] = [
