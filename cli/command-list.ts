@@ -40,12 +40,8 @@ export const definitions: readonly Definition[] = [
   [['check-history'], async () => (await import('./commands/check-history.ts')).addCheckHistory],
 ];
 
-/**
- * Loads the commands that a command line with this first argument needs. The help needs all of
- * them, and so does the suggestion after a misspelt name.
- */
-export async function loadCommands(firstArgument: string): Promise<readonly AddCommands[]> {
-  if (['--version', '-V'].includes(firstArgument)) return [];
-  const named = definitions.filter(([names]) => names.includes(firstArgument));
-  return await Promise.all((named.length > 0 ? named : definitions).map(([, load]) => load()));
+/** Loads the first command that these arguments name, if they name any. */
+export async function loadCommand(args: readonly string[]): Promise<AddCommands | undefined> {
+  const [named] = args.flatMap((arg) => definitions.filter(([names]) => names.includes(arg)));
+  return await named?.[1]();
 }

@@ -1,27 +1,66 @@
 import { type Command, Help, type Option } from 'commander';
 import { packageDirectory } from '../node/version.ts';
 
-// The layout of `binraft --help`: the group of each command, its page of the manual, and its
-// examples.
+// The layout of `binraft --help`: the group and the summary of each command, its page of the
+// manual, and its examples.
 
-/** In the order in which they are listed. */
-const groups: Readonly<Record<string, readonly string[]>> = {
-  'Set up and run:': ['up', 'init', 'join', 'node', 'bootstrap'],
-  'Monitor and diagnose:': [
-    'status',
-    'history',
-    'doctor',
-    'sessions',
-    'latency',
-    'check',
-    'report',
-  ],
-  'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'restart', 'upgrade'],
-  'Add and remove nodes:': ['invite', 'add', 'remove', 'replace', 'promote', 'demote'],
-  'Back up, restore and import:': ['backup', 'restore', 'import', 'adopt', 'cutover'],
-  'Develop applications:': ['changes', 'install-once'],
-  'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue', 'salvage'],
-  'Test:': ['fault-test', 'bench', 'check-history'],
+/** Each command with its summary, in the order in which they are listed. */
+const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'Set up and run:': {
+    up: 'run a whole cluster on this machine, on loopback ports',
+    init: 'create a cluster on several hosts, and print a join token',
+    join: 'fetch the configuration and secrets of this host with a join token',
+    node: 'run the node of this host, in the foreground',
+    bootstrap: 'create the cluster of declared members, unless it exists',
+  },
+  'Monitor and diagnose:': {
+    status: 'show whether writes are possible, every node, and any problems',
+    history: 'show what happened in the cluster, and why',
+    doctor: 'check this host and its connections to the other nodes',
+    sessions: 'list the client sessions of all nodes',
+    latency: 'show the latency of each stage of a commit',
+    check: 'compare the data of all nodes',
+    report: 'write a bug report: status, history, settings and logs',
+  },
+  'Maintain:': {
+    transfer: 'switch the primary over to another node (switchover)',
+    drain: 'take a node out of service, for maintenance',
+    undrain: 'put a drained node back into service',
+    snapshot: 'take a snapshot of a replica now',
+    restart: 'restart the MySQL servers one at a time, the primary last',
+    upgrade: 'finish an upgrade of binraft, or plan one of MySQL',
+  },
+  'Add and remove nodes:': {
+    invite: 'print a join token for a new or replaced host, and wait for it',
+    add: 'add a running node, and wait until it has caught up',
+    remove: 'remove a node, unless that would stop writes',
+    replace: 'add a node, then remove another one',
+    promote: 'make a read replica a voter',
+    demote: 'make a voter a read replica, unless that would stop writes',
+  },
+  'Back up, restore and import:': {
+    backup: 'back up the cluster, or bring a backup up to date',
+    restore: 'restore a backup to a point in time',
+    import: 'import SQL files, or the schemas and accounts of a MySQL or MariaDB server',
+    adopt: 'create a new cluster from the files of a MySQL server',
+    cutover: 'move the writes from a server that import --follow follows to the cluster',
+  },
+  'Develop applications:': {
+    changes: 'print committed row changes as JSON lines (change data capture)',
+    'install-once': 'install once(), which makes transactions safe to repeat',
+  },
+  'Recover from a disaster:': {
+    repair: 'show where nodes disagree, or choose whose data to keep',
+    replay: 'show a transaction that replicas refuse, and replace or skip it',
+    recover: 'create a new cluster after a majority is permanently lost',
+    rescue: 'run the MySQL of a stopped node read-only, to copy its data out',
+    salvage: 'save the transactions that a recovery lost, as a binlog file',
+  },
+  'Test:': {
+    'fault-test': 'cause partitions, kills and pauses under load, and check every answer',
+    bench: 'measure commit latency and throughput',
+    'check-history': 'check a Jepsen-style history for consistency',
+  },
 };
 
 /** The page of the manual for each command. A subcommand has the name of its command in front. */
@@ -266,14 +305,20 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   ],
 };
 
-/** Groups the commands of `program` and completes their help. Call it after all are defined. */
+/**
+ * Groups the commands of `program` and completes their help. Call it after they are defined. One
+ * that was not loaded gets only its name and summary, for the list and for spelling suggestions.
+ */
 export function arrangeHelp(program: Command): void {
-  for (const command of program.commands) {
-    const group = Object.entries(groups).find(([, names]) => names.includes(command.name()));
-    if (group !== undefined) command.helpGroup(group[0]);
-    completeHelp(command, command.name());
+  for (const [group, summaries] of Object.entries(groups)) {
+    for (const [name, summary] of Object.entries(summaries)) {
+      const loaded = program.commands.find((command) => command.name() === name);
+      (loaded ?? program.command(name)).helpGroup(group).summary(summary);
+      if (loaded !== undefined)
+        completeHelp(loaded.description(loaded.description() || summary), name);
+    }
   }
-  const order = Object.values(groups).flat();
+  const order = Object.values(groups).flatMap((summaries) => Object.keys(summaries));
   const rankOf = (command: Command): number => order.indexOf(command.name());
   // Commander lists groups in the order in which their first commands were added.
   (program.commands as Command[]).sort((left, right) => rankOf(left) - rankOf(right));

@@ -5,7 +5,7 @@ import { SystemClock } from '../base/clock.ts';
 import { checkDeadlineScale } from '../base/deadline.ts';
 import { enlargeThreadPool } from '../node/config/environment.ts';
 import { packageVersion } from '../node/version.ts';
-import { loadCommands } from './command-list.ts';
+import { loadCommand } from './command-list.ts';
 import { arrangeHelp } from './help.ts';
 import type { CommandShell } from './shell/command-shell.ts';
 import { reportError } from './shell/report-error.ts';
@@ -38,7 +38,8 @@ async function main(argv: readonly string[]): Promise<number> {
       exitStatus = status;
     },
   };
-  for (const add of await loadCommands(argv[2] ?? '')) add(program, shell);
+  const addCommand = await loadCommand(argv.slice(2));
+  addCommand?.(program, shell);
   arrangeHelp(program);
   try {
     checkDeadlineScale();

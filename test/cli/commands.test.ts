@@ -22,8 +22,8 @@ test('each definition adds exactly the commands that it is listed for', async ()
   }
 });
 
-test('--version loads no command, and no library but the parser of arguments', () => {
-  const loaded = loadedBy('--version');
+test.each(['--version', '--help', 'help'])('%s loads no command, and only one library', (arg) => {
+  const loaded = loadedBy(arg);
   expect(loaded).not.toContain('/cli/commands/');
   expect(new Set(loaded.match(/(?<=node_modules\/)[^/]+/g))).toEqual(new Set(['commander']));
 });
