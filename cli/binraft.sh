@@ -1,35 +1,43 @@
 #!/bin/sh
-# The command `binraft`: runs main with a Node that can. Every package brings one, whatever the machine has.
+# The command `binraft`: runs main with the Node of this package, or else with one on the PATH.
 # A shell script, so that the program takes its place: signals and exit status are those of one process.
 file=$(readlink -f "$0") || exit 1
 package=${file%/cli/*}
-main=$package/cli/main.ts
-[ -e "$main" ] || main=$package/dist/cli/main.js
+main=$package/dist/cli/main.js
+if [ -e "$package/cli/main.ts" ]; then
+  main=$package/cli/main.ts
+  # A checkout is not bundled. This spares it the compilation of a thousand files at each start.
+  export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$package/build/compile-cache}"
+fi
 
+minor_min=6
 lacks_library=false
-for node in "$package/node_modules/node/bin/node" "${package%/*}/node/bin/node" node; do
+found='there is none on the PATH'
+# `binraft-node` is a link that an operator makes if `node` is another version, or is not on the PATH of systemd.
+for node in "$package/runtime/bin/node" binraft-node node; do
+  command -v "$node" > /dev/null || continue
   if ! version=$("$node" --version 2>/dev/null); then
     case $("$node" --version 2>&1) in *libatomic*) lacks_library=true ;; esac
+    found="$(command -v "$node") does not run"
     continue
   fi
   major=${version#v} major=${major%%.*}
   minor=${version#*.} minor=${minor%%.*}
-  if [ "$major" -gt 26 ] || { [ "$major" -eq 26 ] && [ "$minor" -ge 6 ]; }; then
+  if [ "$major" -gt 26 ] || { [ "$major" -eq 26 ] && [ "$minor" -ge "$minor_min" ]; }; then
     exec "$node" "$main" "$@"
   fi
+  found="$(command -v "$node") is $version"
 done
 
 if "$lacks_library"; then
   echo 'binraft: Node.js needs the library libatomic, which this host lacks.' \
     'Install it with `apt-get install libatomic1` or `dnf install libatomic`.' >&2
-  exit 1
-fi
-# Only the packages for hosts have this file.
-if [ -e "$package/THIRD-PARTY-LICENSES" ]; then
+elif [ -e "$package/runtime" ]; then
   echo 'binraft: the Node of this package does not run here.' \
     "Use the package for $(uname -m), on a host with glibc 2.28 or newer and libstdc++." >&2
-  exit 1
+else
+  echo "binraft: needs Node.js 26.$minor_min or newer, but $found." \
+    'Install it, or link /usr/local/bin/binraft-node to it.' \
+    "See $package/docs/operating/install.md." >&2
 fi
-echo "binraft: needs Node 26.6 or newer, this one is ${version:-missing}." \
-  'npm brings one unless install scripts are switched off: `npm rebuild node`, or install one.' >&2
 exit 1

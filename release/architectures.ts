@@ -6,15 +6,16 @@ export interface Architecture {
   readonly debian: string;
   /** The name in `uname -m`, rpm and GCC. */
   readonly gnu: string;
+  /** `e_machine` in the header of a program. */
+  readonly elfMachine: number;
 }
 
 export const architectures: readonly Architecture[] = [
-  { node: 'x64', debian: 'amd64', gnu: 'x86_64' },
-  { node: 'arm64', debian: 'arm64', gnu: 'aarch64' },
+  { node: 'x64', debian: 'amd64', gnu: 'x86_64', elfMachine: 62 },
+  { node: 'arm64', debian: 'arm64', gnu: 'aarch64', elfMachine: 183 },
 ];
 
-/** The compiler that builds for this architecture on this machine. */
-export function compilerFor({ node, gnu }: Architecture, language: 'cc' | 'c++'): string {
-  if (process.platform === 'linux' && node === process.arch) return language;
-  return `${gnu}-linux-gnu-${language === 'cc' ? 'gcc' : 'g++'}`;
+/** The C compiler that builds for this architecture on this machine. */
+export function compilerFor({ node, gnu }: Architecture): string {
+  return process.platform === 'linux' && node === process.arch ? 'cc' : `${gnu}-linux-gnu-gcc`;
 }

@@ -9,8 +9,9 @@ import {
   type PackageChoice,
   programsFor,
 } from './host-packages.ts';
+import type { NodeSource } from './node-runtime.ts';
 import { requirePrograms, run } from './programs.ts';
-import { nodeMismatches, unlockedPackages, versionMismatches } from './versions.ts';
+import { unlockedPackages, versionMismatches } from './versions.ts';
 
 /** The absolute paths of what a release consists of. */
 export interface Release {
@@ -25,7 +26,11 @@ export interface Release {
 const checkout = dirname(import.meta.dirname);
 
 /** Builds a release of this checkout in `directory`. It publishes nothing. */
-export async function buildRelease(directory: string, choice: PackageChoice): Promise<Release> {
+export async function buildRelease(
+  directory: string,
+  choice: PackageChoice,
+  node: NodeSource,
+): Promise<Release> {
   checkVersions();
   await requirePrograms(programsFor(choice));
   const out = resolve(directory);
@@ -35,7 +40,7 @@ export async function buildRelease(directory: string, choice: PackageChoice): Pr
   const options = ['--loglevel=error', '--ignore-scripts=false', `--pack-destination=${out}`];
   await run('npm', 'pack', ...options, checkout);
 
-  const hostPackages = await buildHostPackages(packageFile, choice, out);
+  const hostPackages = await buildHostPackages(packageFile, choice, node, out);
   const imageContext = await fillImageContext(join(out, 'image'), hostPackages);
   const chartFile = join(out, 'chart', name);
   await packChart(chartFile);
@@ -51,7 +56,6 @@ export async function buildRelease(directory: string, choice: PackageChoice): Pr
 function checkVersions(): void {
   const faults = [
     ...versionMismatches(checkout, packageVersion),
-    ...nodeMismatches(checkout),
     ...unlockedPackages(checkout, checkout).map(
       (name) => `${name} is installed, but is not in package-lock.json; run npm ci`,
     ),

@@ -1,10 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Architecture, architectures as allArchitectures } from './architectures.ts';
+import {
+  type Architecture,
+  architectures as allArchitectures,
+  compilerFor,
+} from './architectures.ts';
 import { buildArchive } from './archive.ts';
 import { buildDeb } from './deb.ts';
-import { nativeCompilers } from './native-modules.ts';
+import type { NodeSource } from './node-runtime.ts';
 import { fillProgramTree } from './program-tree.ts';
 import { buildRpm } from './rpm.ts';
 
@@ -39,16 +43,14 @@ export function isEverything({ formats, architectures }: PackageChoice): boolean
 }
 
 export function programsFor({ formats, architectures }: PackageChoice): readonly string[] {
-  return [
-    ...formats.map((format) => builders[format].program),
-    ...architectures.flatMap(nativeCompilers),
-  ];
+  return [...formats.map((format) => builders[format].program), ...architectures.map(compilerFor)];
 }
 
 /** Builds the chosen packages in the directory `out`, from the npm package. */
 export async function buildHostPackages(
   packageFile: string,
   { formats, architectures }: PackageChoice,
+  node: NodeSource,
   out: string,
 ): Promise<readonly HostPackage[]> {
   const built: HostPackage[] = [];
@@ -56,7 +58,7 @@ export async function buildHostPackages(
     const scratch = await mkdtemp(join(tmpdir(), 'binraft-release-'));
     try {
       const tree = { directory: join(scratch, 'program'), architecture, scratch };
-      await fillProgramTree(tree, packageFile);
+      await fillProgramTree(tree, packageFile, node);
       for (const format of formats)
         built.push({ format, architecture, file: await builders[format].build(tree, out) });
     } finally {

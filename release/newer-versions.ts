@@ -1,8 +1,10 @@
 import { TaskWindow } from '../base/task-window.ts';
+import { inlinedPackages } from './licenses.ts';
+import { type NodeSource, nodeVersion, publishedNodeVersions } from './node-runtime.ts';
 import { run } from './programs.ts';
 import { packageNameOf, readLock } from './versions.ts';
 
-// Asks the registry what is newer than the Node and the packages that a release holds. `npm audit`
+// Asks what is newer than the Node and the packages that a release holds. `npm audit`
 // does not cover Node's binary, and `npm outdated` hides a fix once a new major version is out.
 
 export interface NewerVersion {
@@ -17,17 +19,26 @@ const requestsMax = 4;
 const release = /^\d+\.\d+\.\d+$/;
 const byNumbers = new Intl.Collator('en', { numeric: true }).compare;
 
-/** Node comes first. Throws RELEASE_PROGRAM if the registry does not answer. */
-export async function newerVersions(checkout: string): Promise<readonly NewerVersion[]> {
-  const shipped = [...readLock(checkout)]
+/**
+ * Node comes first, if it is from a site. Throws RELEASE_NODE or RELEASE_PROGRAM if that site or
+ * the registry does not answer.
+ */
+export async function newerVersions(
+  checkout: string,
+  node: NodeSource,
+): Promise<readonly NewerVersion[]> {
+  const installed = [...readLock(checkout)]
     .filter(([path, { dev }]) => path !== '' && dev !== true)
     .map(([path, { version }]) => ({ name: packageNameOf(path), version }));
   const found = new Map<string, NewerVersion>();
+  const nodes = 'site' in node ? await publishedNodeVersions(node.site) : [];
+  const newerNode = newerThan('Node.js', nodeVersion, nodes);
+  if (newerNode !== null) found.set('', newerNode);
   await using requests = new TaskWindow(requestsMax);
-  for (const { name, version } of shipped) {
+  for (const { name, version } of [...installed, ...inlinedPackages(checkout)]) {
     const asked = publishedVersions(name).then((published) => {
       const newer = newerThan(name, version, published);
-      if (newer !== null) found.set(`${name === 'node' ? '' : name} ${version}`, newer);
+      if (newer !== null) found.set(`${name} ${version}`, newer);
     });
     await requests.add(asked);
   }

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { licenseExpression } from './licenses.ts';
+import { nodeVersion } from './node-runtime.ts';
 import type { ProgramTree } from './program-tree.ts';
 import { run } from './programs.ts';
 import { maintainer, SystemRoot, systemVersion } from './system-root.ts';
@@ -14,7 +14,6 @@ export async function buildRpm(tree: ProgramTree, out: string): Promise<string> 
   await root.normalizeModes();
 
   const name = `binraft-${systemVersion}-1.${architecture.gnu}.rpm`;
-  const node = await readFile(join(directory, 'node_modules/node/package.json'), 'utf8');
   const macros = Object.entries({
     _topdir: join(scratch, 'rpmbuild'),
     _rpmdir: out,
@@ -22,7 +21,7 @@ export async function buildRpm(tree: ProgramTree, out: string): Promise<string> 
     _buildhost: 'localhost',
     binraft_root: root.path,
     binraft_version: systemVersion,
-    binraft_node_version: JSON.parse(node).version,
+    binraft_node_version: nodeVersion,
     binraft_licenses: licenseExpression(directory),
     binraft_maintainer: maintainer,
     binraft_date: new Date().toDateString(),

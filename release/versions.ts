@@ -35,9 +35,7 @@ export function unlockedPackages(checkout: string, directory: string): readonly 
 function installedPackages(directory: string): readonly string[] {
   return globSync('node_modules/{*,@*/*}/package.json', { cwd: directory }).flatMap((file) => {
     const { name, version } = JSON.parse(readFileSync(join(directory, file), 'utf8'));
-    // The script of `node` installs the binary of its own version, which no lock file lists.
-    const nested = name === 'node' ? [] : installedPackages(join(directory, dirname(file)));
-    return [`${name}@${version}`, ...nested];
+    return [`${name}@${version}`, ...installedPackages(join(directory, dirname(file)))];
   });
 }
 
@@ -53,16 +51,5 @@ export function versionMismatches(checkout: string, version: string): readonly s
     .filter(([, value]) => value !== version)
     .map(
       ([location, value]) => `${location} is ${value}; set it to ${version}, as in package.json`,
-    );
-}
-
-/** A sentence for each build in `release/node` that is not the Node of the npm package. */
-export function nodeMismatches(checkout: string): readonly string[] {
-  const wanted = readLock(checkout).get('node_modules/node')?.version;
-  return [...readLock(join(checkout, 'release/node'))]
-    .filter(([path, { version }]) => path !== '' && version !== wanted)
-    .map(
-      ([path, { version }]) =>
-        `${packageNameOf(path)} is ${version} in release/node; set it to ${wanted} in its package.json, and run npm install --package-lock-only there`,
     );
 }

@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr';
+import { Packr } from 'msgpackr/pack';
 import { joinSmallParts } from '../../base/join-small-parts.ts';
 
 // The subset of MessagePack that Raft connections use.

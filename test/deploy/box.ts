@@ -5,7 +5,9 @@ import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { lastRelease } from '../../bench/core/last-release.ts';
 import { packageVersion } from '../../node/version.ts';
+import { architectures } from '../../release/architectures.ts';
 import type { PackageFormat } from '../../release/host-packages.ts';
+import { packNode } from '../release/node-archives.ts';
 import { extractCommit } from '../support/released-program.ts';
 
 // Runs a test program in closed namespaces, where it may start Kubernetes, Docker or systemd.
@@ -80,7 +82,11 @@ function pack(directory: string, formats: readonly PackageFormat[]): void {
   for (const old of [copy, installed]) rmSync(old, { recursive: true, force: true });
   cpSync(join(checkout, 'deploy'), join(copy, 'deploy'), { recursive: true });
   const out = join(copy, 'build');
-  npm(checkout, 'run', 'release', '--', `--out=${out}`, '--arch=amd64', '--format', ...formats);
+  const nodes = architectures
+    .filter(({ debian }) => debian === 'amd64')
+    .map((architecture) => `--node-archive=${packNode(directory, architecture, process.execPath)}`);
+  const options = [`--out=${out}`, '--arch=amd64', ...nodes, '--format', ...formats];
+  npm(checkout, 'run', 'release', '--', ...options);
   install(directory, join(out, `binraft-${packageVersion}.tgz`), installed);
 }
 

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteForShell } from '../../base/shell-quote.ts';
-import { lastRelease } from '../../bench/core/last-release.ts';
 import { packageVersion } from '../../node/version.ts';
 import { codeBlock } from '../support/code-block.ts';
 import { eventually } from '../support/eventually.ts';
@@ -58,9 +57,7 @@ export class SystemdHost {
 
   /** Installs an npm package from /srv. A box has no registry, so npm gets a filled cache. */
   async installWithNpm(version: string): Promise<void> {
-    const block = codeBlock('operating/install.md', 'npm install');
-    // Version 0.6.0 and earlier have no file for needrestart.
-    const install = version === lastRelease.version ? block.replace(/.*needrestart.*/, '') : block;
+    const install = codeBlock('operating/install.md', 'npm install');
     await this.shell(`
       ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm
       cp -r /var/cache/npm /root/.npm

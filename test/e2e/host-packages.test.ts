@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
@@ -9,8 +9,10 @@ import { type Architecture, architectures } from '../../release/architectures.ts
 import { buildRelease, type Release } from '../../release/build.ts';
 import { type PackageFormat, packageFormats, programsFor } from '../../release/host-packages.ts';
 import { nativeFiles } from '../../release/native-modules.ts';
+import { runtimeProgram } from '../../release/node-runtime.ts';
 import { run } from '../../release/programs.ts';
 import { unlockedPackages } from '../../release/versions.ts';
+import { installArmNode, packNode, serveNodes, standInLicense } from '../release/node-archives.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
@@ -31,7 +33,11 @@ let release: Release;
 describe.skipIf(!canRun)('a release', () => {
   beforeAll(async () => {
     scratch = mkdtempSync(join(tmpdir(), 'binraft-packages-'));
-    release = await buildRelease(join(scratch, 'build'), everything);
+    const arm = installArmNode(join(scratch, 'arm'));
+    await using nodes = await serveNodes(
+      architectures.map((it) => packNode(scratch, it, it.node === 'x64' ? process.execPath : arm)),
+    );
+    release = await buildRelease(join(scratch, 'build'), everything, nodes);
     for (const each of architectures)
       await run('tar', '-xf', fileOf('archive', each), '-C', scratch);
   });
@@ -42,6 +48,14 @@ describe.skipIf(!canRun)('a release', () => {
     const check = ['sha256sum', '--check', release.checksumFile];
     const printed = await run('env', `--chdir=${scratch}/build`, ...check);
     expect(printed.match(/: OK$/gm)).toHaveLength(8);
+  });
+
+  test('has a command that runs on a host without Node', async () => {
+    const [own = expect.unreachable()] = architectures;
+    mkdirSync(join(scratch, 'path'));
+    symlinkSync('/bin/readlink', join(scratch, 'path/readlink'));
+    const command = [`PATH=${scratch}/path`, `${directoryOf(own)}/bin/binraft`, '--version'];
+    expect(await run('env', ...command)).toBe(`${packageVersion}\n`);
   });
 
   describe.each(architectures)('for $debian', (architecture) => {
@@ -87,15 +101,9 @@ describe.skipIf(!canRun)('a release', () => {
 function testProgram(architecture: Architecture): void {
   test('has only tested dependencies, and their licenses', () => {
     const directory = directoryOf(architecture);
-    const unlocked = unlockedPackages(checkout, directory);
-    expect(unlocked).toEqual([`node-linux-${architecture.node}@${process.versions.node}`]);
+    expect(unlockedPackages(checkout, directory)).toEqual([]);
     const licenses = readFileSync(join(directory, 'THIRD-PARTY-LICENSES'), 'utf8');
-    for (const part of [
-      'Node.js is licensed',
-      'The LevelDB Authors',
-      'snappy/COPYING',
-      '= mysql2 ',
-    ])
+    for (const part of [standInLicense, 'The LevelDB Authors', 'snappy/COPYING', '= mysql2 '])
       expect(licenses).toContain(part);
   });
 
@@ -103,15 +111,15 @@ function testProgram(architecture: Architecture): void {
     const directory = directoryOf(architecture);
     const script = `
       const load = require('node:module').createRequire('${directory}/package.json');
-      for (const name of ['level', 'msgpackr', '@node-rs/crc32']) load(name);
+      for (const name of ['level', '@node-rs/crc32']) load(name);
       Object.keys(load.cache).filter((file) => file.endsWith('.node')).sort().join('\\n')`;
     const loaded = await run(...nodeOf(architecture), '--print', script);
     expect(loaded.trim().split('\n')).toEqual(globSync(`${directory}/**/*.node`).sort());
-    expect(loaded.trim().split('\n')).toHaveLength(3);
+    expect(loaded.trim().split('\n')).toHaveLength(2);
   });
 
   test('needs no newer libraries than the .deb depends on', async () => {
-    const files = ['node_modules/node/bin/node', ...nativeFiles(architecture)];
+    const files = [runtimeProgram, ...nativeFiles(architecture)];
     const paths = files.map((file) => join(directoryOf(architecture), file));
     const partsOfGlibc = new Set(['libc', 'libdl', 'libm', 'libpthread', 'librt']);
     const needs = await run('readelf', '--version-info', ...paths);
@@ -176,6 +184,6 @@ function directoryOf({ debian }: Architecture): string {
 /** The command of a package's Node. */
 function nodeOf(architecture: Architecture, program = directoryOf(architecture)): string[] {
   const emulator = ['qemu-aarch64', '-L', '/usr/aarch64-linux-gnu'];
-  const node = join(program, 'node_modules/node/bin/node');
+  const node = join(program, runtimeProgram);
   return architecture.node === 'x64' ? [node] : [...emulator, node];
 }

@@ -6,22 +6,30 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
+import { definitions } from '../../cli/command-list.ts';
 import { defaultCacheDirectory } from '../../cli/find-mysql/find-mysql.ts';
+import { localPorts } from '../../cli/setup/local-cluster.ts';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
 import { packageVersion } from '../../node/version.ts';
 import { buildRelease } from '../../release/build.ts';
+import { inlinedLibraries } from '../../release/libraries.ts';
+import { inlinedPackages } from '../../release/licenses.ts';
 import { unlockedPackages } from '../../release/versions.ts';
+import { S3Mock } from '../node/backup/s3-mock.ts';
+import { GrpcClient } from '../node/changes/grpc-client.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { patientDeadlines } from '../support/deadline-scale.ts';
-import { until } from '../support/eventually.ts';
+import { eventually, until } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { isBroken, linksOf } from '../support/page-links.ts';
 import { isDead, kill, lifeOf, processesNaming } from '../support/processes.ts';
@@ -57,7 +65,12 @@ afterAll(() => {
 });
 
 describe.each([
-  { source: 'the packed file, with --global', install: installFile, typed: 'binraft', nodes: '3' },
+  {
+    source: 'the packed file, with --global and without scripts',
+    install: installFile,
+    typed: 'binraft',
+    nodes: '3',
+  },
   { source: 'a git URL', install: installGitUrl, typed: 'npx binraft', nodes: '5' },
 ])('installed from $source', ({ install, typed, nodes }) => {
   let installed: Installation;
@@ -80,6 +93,33 @@ describe.each([
 
   test('every dependency has its tested version', () => {
     expect(unlockedPackages(checkout, installed.directory)).toEqual([]);
+  });
+
+  test('it brings no Node, and has the license of each library in its bundle', () => {
+    expect(globSync('**/bin/node', { cwd: installed.directory })).toEqual([]);
+    const libraries = inlinedPackages(join(installed.directory, 'node_modules/binraft'));
+    expect(libraries.map(({ name }) => name)).toEqual(
+      expect.arrayContaining([...inlinedLibraries, 'asn1js', 'find-my-way']),
+    );
+    for (const { directory } of libraries)
+      expect(readdirSync(directory).join(), directory).toMatch(/licen[cs]e|readme/i);
+  });
+
+  test('a stack trace names functions, and lines that can be read', () => {
+    const fault = join(scratch, 'fault.cjs');
+    writeFileSync(fault, "process.stdout.write = () => { throw new Error('planted'); };");
+    const env = { ...how.environment, NODE_OPTIONS: `--require=${fault}` };
+    const { stderr } = spawnSync(installed.program, ['--version'], { env, encoding: 'utf8' });
+    const [, file = '', line] = /at \S*\.line \(file:..(\S+):(\d+):/.exec(stderr) ?? [];
+    expect(file, stderr).toContain('/dist/');
+    const before = readFileSync(file, 'utf8').split('\n').slice(0, Number(line));
+    expect(before.at(-1)).toMatch(/^.{0,100}\.write\(.{0,100}$/);
+    expect(before.findLast((text) => text.startsWith('//#region'))).toMatch(/ cli\/\S+\.ts$/);
+  });
+
+  test('every command loads', async () => {
+    for (const [[name = '']] of definitions)
+      expect(await binraft(name, '--help')).toContain(`Usage: binraft ${name}`);
   });
 
   test('every link in the manual works', () => {
@@ -114,13 +154,41 @@ describe.each([
 
     const [url = ''] = /http:\S+/.exec(cluster.output.split('The web page')[1] ?? '') ?? [];
     expect(await (await fetch(url)).text()).toContain('src="page/main.js"');
-    expect(await (await fetch(`${url}page/main.js`)).text()).toContain("from './store.js'");
-    for (const file of ['store.js', 'base.css', 'icon.svg', 'preact-hooks.js', 'uplot.js'])
+    expect(await (await fetch(`${url}page/main.js`)).text()).toMatch(/from .preact.;/);
+    for (const file of ['base.css', 'icon.svg', 'preact-hooks.js', 'uplot.js'])
       expect((await fetch(`${url}page/${file}`, { method: 'HEAD' })).status, file).toBe(200);
 
     kill(cluster.pid, 'SIGTERM');
     await cluster.leavesNothing();
     expect(cluster.output).toContain(stopped);
+  });
+
+  test('a node finds the programs and files that it loads late', async () => {
+    await using store = await S3Mock.start({ clock: new SystemClock(), hasTls: false });
+    const data = join(how.cwd, `late-${nodes}`);
+    const settings = 'mysql: { clientAddresses: true }\nbackup: { target: s3://backups/shop }';
+    const write = `mkdir -p -m 700 ${data}/n1; echo '${settings}' > ${data}/n1/node.yaml`;
+    execFileSync('env', [...asPlainUser(), 'sh', '-ec', write]);
+    chmodSync(dirname(store.file('ca.pem')), 0o755);
+    await using cluster = new Started(
+      command('up', '--nodes=1', '--app-password', password, '--data-dir', data),
+      { ...how, environment: { ...how.environment, ...patientDeadlines, ...store.variables } },
+    );
+    await cluster.serves();
+    const { nodes: members } = JSON.parse(await binraft(...statusArgs, '--json'));
+    const maps = readFileSync(`/proc/${members[0].status.mysql.pid}/maps`, 'utf8');
+    expect(maps).toMatch(/node_modules\/binraft\/dist\/.*client-address/);
+
+    await query(basePort + 101, 'CREATE DATABASE shop');
+    await binraft('install-once', 'shop', ...statusArgs.slice(1));
+    expect(await query(basePort + 101, "SHOW TABLES FROM shop LIKE 'once%'")).not.toEqual([]);
+
+    using grpc = new GrpcClient(data, localPorts(basePort, 1).grpc);
+    expect((await eventually(() => grpc.status(), 'gRPC answers')).state.primary).toBe('n1');
+    await until(() => store.objects.size > 0, 'the backup has written to S3');
+
+    kill(cluster.pid, 'SIGTERM');
+    await cluster.leavesNothing();
   });
 
   test('an ordinary user runs a fault test', async () => {
@@ -189,12 +257,10 @@ interface Installation {
 }
 
 async function installFile(): Promise<Installation> {
-  const { packageFile } = await buildRelease(join(scratch, 'release'), {
-    formats: [],
-    architectures: [],
-  });
+  const onlyNpm = { formats: [], architectures: [] };
+  const { packageFile } = await buildRelease(join(scratch, 'release'), onlyNpm, { archives: [] });
   const prefix = join(scratch, 'global');
-  await runNpm(scratch, 'install', '--global', '--prefix', prefix, packageFile);
+  await runNpm(scratch, 'install', '--global', '--ignore-scripts', '--prefix', prefix, packageFile);
   return { program: join(prefix, 'bin/binraft'), directory: join(prefix, 'lib') };
 }
 

@@ -1,23 +1,26 @@
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { newerVersions } from '../../release/newer-versions.ts';
+import { nodeVersion } from '../../release/node-runtime.ts';
 import { lowPort } from '../support/low-port.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
+const nodes = ['v99.1.0', 'v26.100.0-rc.1', 'v26.99.0', 'v26.1.0'].map((version) => ({ version }));
 const published: Readonly<Record<string, readonly string[]>> = {
-  node: ['24.9.0', '24.21.0', '24.24.0', '24.25.0-rc.1', '26.1.0'],
   '@a/inner': ['0.7.3', '0.7.10', '0.8.0'],
   ahead: ['1.0.0', '2.0.0'],
   current: ['1.0.0'],
+  inlined: ['1.0.0', '1.0.1'],
 };
 
-/** Runs the real npm against a registry that has only these packages. */
+/** Runs the real npm against a registry that has only these packages. It is Node's site too. */
 async function newerThan(packages: Readonly<Record<string, object>>): Promise<unknown> {
   using directory = temporaryDirectory();
   await using registry = createServer(({ url = '' }, response) => {
+    if (url === '/index.json') return void response.end(JSON.stringify(nodes));
     const name = decodeURIComponent(url.slice(1));
     const versions = published[name] ?? [];
     const manifests = Object.fromEntries(versions.map((version) => [version, { name, version }]));
@@ -32,7 +35,10 @@ async function newerThan(packages: Readonly<Record<string, object>>): Promise<un
   vi.stubEnv('npm_config_cache', directory.path);
   vi.stubEnv('npm_config_update_notifier', 'false');
   writeFileSync(join(directory.path, 'package-lock.json'), JSON.stringify({ packages }));
-  return await newerVersions(directory.path);
+  const inlined = join(directory.path, 'dist/libraries/inlined@1.0.0');
+  mkdirSync(inlined, { recursive: true });
+  writeFileSync(join(inlined, 'package.json'), '{ "name": "inlined", "version": "1.0.0" }');
+  return await newerVersions(directory.path, { site: `http://127.0.0.1:${port}` });
 }
 
 test('a release names the newer versions of Node and of all that it ships, Node first', async () => {
@@ -41,13 +47,13 @@ test('a release names the newer versions of Node and of all that it ships, Node 
     'node_modules/ahead': { version: '1.0.0' },
     'node_modules/ahead/node_modules/@a/inner': { version: '0.7.3' },
     'node_modules/current': { version: '1.0.0' },
-    'node_modules/node': { version: '24.21.0' },
     'node_modules/tool': { version: '1.0.0', dev: true },
   });
   expect(found).toEqual([
-    { name: 'node', shipped: '24.21.0', compatible: '24.24.0', newest: '26.1.0' },
+    { name: 'Node.js', shipped: nodeVersion, compatible: '26.99.0', newest: '99.1.0' },
     { name: '@a/inner', shipped: '0.7.3', compatible: '0.7.10', newest: '0.8.0' },
     { name: 'ahead', shipped: '1.0.0', compatible: null, newest: '2.0.0' },
+    { name: 'inlined', shipped: '1.0.0', compatible: '1.0.1', newest: '1.0.1' },
   ]);
 }, 120_000);
 

@@ -1,9 +1,8 @@
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { packageVersion } from '../../node/version.ts';
 import {
-  nodeMismatches,
   packageNameOf,
   readLock,
   unlockedPackages,
@@ -49,14 +48,4 @@ test('the lock file has every installed package, also one with an alias', () => 
 test('the package, its lock file and the chart have one version', () => {
   expect(versionMismatches(checkout, packageVersion)).toEqual([]);
   expect(versionMismatches(checkout, '0.0.1')).toHaveLength(3);
-});
-
-test('the packages for hosts have the Node of the npm package', () => {
-  expect(nodeMismatches(checkout)).toEqual([]);
-
-  using directory = temporaryDirectory();
-  cpSync(join(checkout, 'release/node'), join(directory.path, 'release/node'), { recursive: true });
-  const packages = { 'node_modules/node': { version: '0.0.1' } };
-  writeFileSync(join(directory.path, 'package-lock.json'), JSON.stringify({ packages }));
-  expect(nodeMismatches(directory.path)).toHaveLength(2);
 });

@@ -98,7 +98,7 @@ async function enableLateParts(host: SystemdHost): Promise<void> {
 async function loadLateFiles(first: SystemdHost, hosts: readonly SystemdHost[]): Promise<void> {
   await first.asNodeUser('binraft restart');
   for (const host of hosts) {
-    const copy = (await programOf(host)).replace('/node_modules/node/bin/node', '');
+    const copy = (await programOf(host)).replace('/runtime/bin/node', '');
     await host.shell(`grep -q '${copy}/dist/.*client-address' /proc/$(pgrep -x mysqld)/maps`);
     const client = connect({ host: host.address, port: grpcPort, ...anyGrpcServer });
     await once(client, 'data');
