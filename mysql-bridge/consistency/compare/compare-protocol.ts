@@ -228,6 +228,11 @@ interface CompareArguments {
     readonly isYielding?: boolean;
     /** A switchover waits for this comparison, so one that yields gives way at once. */
     readonly isUrgent?: boolean;
+    /**
+     * The primary whose verification this is. It runs one round at a time, so an earlier one has
+     * ended, although its `end` may have been lost.
+     */
+    readonly verifier?: string | undefined;
   };
   readonly progress: Record<string, never>;
   readonly hold: Record<string, never>;

@@ -66,6 +66,7 @@ export class ComparedViews {
   readonly #isUrgent: () => boolean;
   readonly #kept = new Set<string>();
   readonly #late: LateReplicas | undefined;
+  readonly #verifier: string | undefined;
   readonly #tickets = new Map<string, CheckTicket>();
   /** Null in the background, where a comparison is resumed or repeated instead. */
   #absence: AbsenceWait | null = null;
@@ -86,7 +87,7 @@ export class ComparedViews {
     /** See the request `begin`. */
     readonly isYielding?: boolean;
     readonly isUrgent?: () => boolean;
-    /** Without it, a slow replica is waited for. */
+    /** Only verification has one. Without it, a slow replica is waited for. */
     readonly late?: LatePolicy;
     readonly pacer?: Pacer;
     /** The pause after a node was busy with another comparison. */
@@ -98,6 +99,7 @@ export class ComparedViews {
     this.#isYielding = options.isYielding ?? false;
     this.#isUrgent = options.isUrgent ?? (() => false);
     this.#late = options.late && new LateReplicas(options.late, options.clock);
+    this.#verifier = options.late?.primary;
     this.#nodes = options.nodes;
     this.#clock = options.clock;
     this.#isBackground = options.isBackground;
@@ -269,7 +271,11 @@ export class ComparedViews {
 
   async #begin(node: ComparedNode, stop: AbortSignal): Promise<CompareAnswers['begin']> {
     const request = { isBackground: this.#isBackground, method: compareMethod };
-    const precedence = { isYielding: this.#isYielding, isUrgent: this.#isUrgent() };
+    const precedence = {
+      isYielding: this.#isYielding,
+      isUrgent: this.#isUrgent(),
+      verifier: this.#verifier,
+    };
     const begun = await node.ask('begin', { ...request, ...precedence, isPolling: true }, stop);
     for (const id of begun.kept ?? []) this.#kept.add(id);
     if (begun.ticket && this.#firstIndex === null) this.#tickets.set(node.id, begun.ticket);

@@ -91,6 +91,7 @@ interface Comparison {
   readonly isBackground: boolean;
   readonly isYielding: boolean;
   readonly isUrgent: boolean;
+  readonly verifier: string | undefined;
   readonly session: CompareSession;
 }
 
@@ -226,29 +227,31 @@ export class Comparer {
     }
   }
 
-  /** An operator's comparison preempts a background one. */
-  #isFreeFor(isBackground: boolean, isUrgent: boolean): boolean {
+  /** An operator's comparison preempts a background one, and a round its own predecessor. */
+  #isFreeFor({ isBackground, isUrgent, verifier }: CompareRequest<'begin'>['with']): boolean {
     const current = this.#current;
     if (current === null || (current.isBackground && !isBackground)) return true;
+    if (verifier !== undefined && current.verifier === verifier) return true;
     const isUnused = this.#parts.clock.monotonicMs() - this.#unusedSinceMs >= yieldMs;
     return current.isYielding && (isUrgent || isUnused);
   }
 
   async #begin(
     id: string,
-    { isBackground, method, isYielding = false, isUrgent = false }: CompareRequest<'begin'>['with'],
+    request: CompareRequest<'begin'>['with'],
   ): Promise<CompareAnswers['begin']> {
+    const { isBackground, method, isYielding = false, isUrgent = false, verifier } = request;
     if (method !== compareMethod) {
       throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
     }
     const role = this.#role();
-    if (this.#current?.id !== id && !this.#isFreeFor(isBackground, isUrgent)) {
+    if (this.#current?.id !== id && !this.#isFreeFor(request)) {
       throw new CompareError('busy', `${this.#parts.node} is being compared by somebody else`);
     }
     this.#end();
     const { clock, connect, feed } = this.#parts;
     const session = new CompareSession(connect, clock);
-    this.#current = { id, isBackground, isYielding, isUrgent, session };
+    this.#current = { id, isBackground, isYielding, isUrgent, verifier, session };
     this.#unusedSinceMs = Infinity;
     try {
       await session.open();

@@ -22,11 +22,18 @@ function primary() {
     clock,
   };
   const comparer = new Comparer(parts as unknown as ComparerParts);
-  const begin = (session: string, isYielding = false, isUrgent = false) =>
+  const begin = (session: string, isYielding = false, isUrgent = false, verifier?: string) =>
     comparer.reply({
       name: 'begin',
       session,
-      with: { isBackground: true, isYielding, isUrgent, isPolling: true, method: compareMethod },
+      with: {
+        isBackground: true,
+        isYielding,
+        isUrgent,
+        verifier,
+        isPolling: true,
+        method: compareMethod,
+      },
     });
   return { clock, comparer, begin };
 }
@@ -40,6 +47,16 @@ test('the comparison of a dead node times out, although another node keeps tryin
   clock.advance(scaledDeadline(20_000));
 
   expect(await begin('new')).toMatchObject({ answer: { role: 'primary' } });
+});
+
+test('a round of verification replaces one of the same primary whose end was lost, and no other', async () => {
+  const { begin } = primary();
+  const round = (session: string, verifier?: string) => begin(session, false, false, verifier);
+  await round('lost', 'n2');
+
+  expect(await round('of another primary', 'n3')).toMatchObject({ fault: { kind: 'busy' } });
+  expect(await round('a proof')).toMatchObject({ fault: { kind: 'busy' } });
+  expect(await round('next', 'n2')).toMatchObject({ answer: { role: 'primary' } });
 });
 
 test('the background check gives up a node that it keeps waiting for a slower one', async () => {
