@@ -61,7 +61,11 @@ export function snapshot(
 }
 
 /** All entries in the range, however many calls it takes. */
-export async function readAll(store: LogStore, first: number, last: number): Promise<Entry[]> {
+export async function readAll(
+  store: Pick<LogStore, 'read'>,
+  first: number,
+  last: number,
+): Promise<Entry[]> {
   const found: Entry[] = [];
   while (first + found.length <= last) {
     const piece = await store.read({
