@@ -1,6 +1,5 @@
 import { assert } from '../base/assert.ts';
 import type { OperationalError } from '../base/errors.ts';
-import type { TermRun } from '../raft/core/term-runs.ts';
 import type { LogIndex } from '../raft/core/types.ts';
 import { compacted } from '../raft/errors.ts';
 import type { LogBatch, LogStoreState } from '../raft/log-store.ts';
@@ -18,15 +17,8 @@ export interface ReadRange {
 /** A batch with its effect on the log, which is computed once, when the batch is accepted. */
 export interface AcceptedBatch {
   readonly batch: LogBatch;
-  /** The last index before this batch's truncation, and the term runs that it removes. */
+  /** The last index before this batch's truncation. */
   readonly lastIndexBefore: LogIndex;
-  readonly endedRuns: readonly TermRun[];
-  /**
-   * The oldest term run after this batch's compaction. Null if the batch does not compact the log,
-   * or leaves it empty.
-   */
-  readonly firstRun: TermRun | null;
-  readonly begunRuns: readonly TermRun[];
 }
 
 /** Reports the end of a write, with null or its error. It is always called later. */
@@ -188,13 +180,10 @@ export class AcceptedLog {
 
   #accept(batch: LogBatch): AcceptedBatch {
     const lastIndexBefore = this.#outline.lastIndex;
-    const endedRuns = batch.truncateFrom === null ? [] : this.#outline.truncate(batch.truncateFrom);
+    if (batch.truncateFrom !== null) this.#outline.truncate(batch.truncateFrom);
     if (batch.snapshot !== null) this.#outline.compact(batch.snapshot);
-    const firstRun = batch.snapshot === null ? null : (this.#outline.termRuns[0] ?? null);
-    const begunRuns = batch.entries
-      .map((entry) => this.#outline.append(entry))
-      .filter((run) => run !== null);
-    return { batch, lastIndexBefore, endedRuns, firstRun, begunRuns };
+    for (const entry of batch.entries) this.#outline.append(entry);
+    return { batch, lastIndexBefore };
   }
 
   #checkHeld(first: LogIndex): void {

@@ -5,4 +5,5 @@ export {
   openLevelLogStore,
 } from './level-log-store.ts';
 export { entryPayloadBytesMax } from './limits.ts';
+export { openReadOnlyLog, type ReadOnlyLog } from './read-only-log.ts';
 export { LogReserve } from './segments/log-reserve.ts';

@@ -20,15 +20,17 @@ import { DurableLog } from './durable-log.ts';
 import { defaultEngineOptions, type EngineOptions } from './engine.ts';
 import { writeFailure } from './errors.ts';
 import { LogRepairer } from './log-repairer.ts';
+import { migrateLog } from './migration/migrate-log.ts';
 import { checkEntries, checkLast, readMemberships } from './open-check.ts';
 import { type OpenedFiles, openFiles } from './open-files.ts';
 import type { PeerLogs } from './peer-logs.ts';
 import type { DecodedRecord } from './record-codec.ts';
 import { RecordReader } from './record-reader.ts';
 import { restoreRecord } from './restore-record.ts';
-import { keepScrubbing, type Pace, scrubRecords, scrubTables } from './scrub.ts';
+import { keepScrubbing, type Pace, scrubRecords } from './scrub.ts';
 import { LogReserve } from './segments/log-reserve.ts';
 import { defaultSegmentSizes, type SegmentSizes } from './segments/segment-log.ts';
+import type { Recovered } from './segments/segment-recovery.ts';
 
 export interface LevelLogStoreOptions extends Partial<EngineOptions> {
   readonly segmentSizes?: SegmentSizes;
@@ -53,9 +55,9 @@ export interface LevelLogStoreOptions extends Partial<EngineOptions> {
 }
 
 /**
- * Opens the log of one node, or makes an empty one. Rejects with a `FatalError`: DATA_IN_USE,
- * DATA_FOREIGN, DATA_NOT_WRITABLE, DISK_FULL, LOG_STORE_CORRUPT, LOG_STORE_FAILED. `DESIGN.md` says
- * what is checked when.
+ * Opens the log of one node, or makes an empty one. A log of an earlier format is migrated first.
+ * Rejects with a `FatalError`: DATA_IN_USE, DATA_FOREIGN, DATA_NOT_WRITABLE, DISK_FULL,
+ * LOG_STORE_CORRUPT, LOG_STORE_FAILED. `DESIGN.md` says what is checked when.
  */
 export async function openLevelLogStore(options: LevelLogStoreOptions): Promise<LevelLogStore> {
   const clock = options.clock ?? new SystemClock();
@@ -64,11 +66,14 @@ export async function openLevelLogStore(options: LevelLogStoreOptions): Promise<
     blockBytes: options.blockBytes ?? defaultEngineOptions.blockBytes,
     writeBufferBytes: options.writeBufferBytes ?? defaultEngineOptions.writeBufferBytes,
   };
-  const { peers, logger } = options;
+  const { peers, logger, segmentSizes = defaultSegmentSizes } = options;
   const repair = peers && { peers, clock, logger };
-  const files = await openFiles({ ...options, engineOptions, repair });
+  const files = await openFiles({ ...options, engineOptions, repair }, async (locked) => {
+    const log = await migrateLog(locked, { clock, logger, segmentSizes });
+    return { log, state: log.contents.state };
+  });
   try {
-    const store = await LevelLogStore.open({ ...options, files, clock, engineOptions });
+    const store = await LevelLogStore.open({ ...options, files, clock, segmentSizes });
     logger.info('log-store-opened', {
       firstIndex: store.opened.firstIndex,
       lastIndex: store.opened.lastIndex,
@@ -84,8 +89,8 @@ export async function openLevelLogStore(options: LevelLogStoreOptions): Promise<
 }
 
 interface LevelLogStoreParts extends LevelLogStoreOptions {
-  readonly files: OpenedFiles;
-  readonly engineOptions: EngineOptions;
+  readonly files: OpenedFiles<Recovered>;
+  readonly segmentSizes: SegmentSizes;
   readonly clock: Clock;
 }
 
@@ -116,19 +121,23 @@ export class LevelLogStore implements LogStore {
   }
 
   private constructor(parts: LevelLogStoreParts) {
-    const { files, peers, segmentSizes = defaultSegmentSizes } = parts;
-    const durable = new DurableLog({ ...parts, segmentSizes });
-    const { hardState } = files.state;
+    const { files, peers, segmentSizes } = parts;
+    const onFailure = (cause: unknown): void => this.#end(writeFailure(cause));
+    const { contents } = files.log;
+    const { hardState } = contents.state;
     this.#parts = parts;
-    this.#durable = durable;
-    this.#opened = { hardState, ...files.outline.state(), membershipEntries: [] };
+    this.#durable = new DurableLog({ ...parts, onFailure });
+    this.#opened = { hardState, ...contents.outline.state(), membershipEntries: [] };
     this.disk = files.disk;
-    this.checkedFrom = durable.recentFrom;
+    this.checkedFrom = contents.recentFrom(segmentSizes.checkpointBytes);
     this.#log = new AcceptedLog(this.#opened, (accepted, done) => this.#carryOut(accepted, done));
-    this.#reader = new RecordReader((range) => durable.read(range), this.#log.outline);
+    const { segments } = this.#durable;
+    this.#reader = new RecordReader(
+      ({ first, last }) => segments.read(first, last),
+      this.#log.outline,
+    );
     const log = {
       outline: this.#log.outline,
-      repairableFrom: () => durable.segmentsFrom,
       peek: (range: ReadRange) => this.#peek(range),
       restore: (entry: Entry) => this.#restore(entry),
     };
@@ -138,13 +147,6 @@ export class LevelLogStore implements LogStore {
 
   get opened(): LogStoreState {
     return this.#opened;
-  }
-
-  /**
-   * From the next write on, entries go to segments, and version 0.2.0 and earlier refuse the log.
-   */
-  startSegments(): void {
-    this.#durable.startSegments();
   }
 
   write(batch: LogBatch): Promise<void> {
@@ -163,7 +165,7 @@ export class LevelLogStore implements LogStore {
 
   /** The approximate size on disk of the entries after `index`. */
   bytesAfter(index: number): Promise<number> {
-    return this.#durable.bytesAfter(index);
+    return Promise.resolve(this.#durable.bytesAfter(index));
   }
 
   /** Waits until each accepted batch is durable or has failed, and unlocks the directory. */
@@ -217,14 +219,14 @@ export class LevelLogStore implements LogStore {
    * open, so that members whose logs are all damaged can supply each other.
    */
   async #check(): Promise<{ readonly hasDamage: boolean }> {
-    const { files } = this.#parts;
-    const hasDamage = await checkEntries(this.#reader, files, this.checkedFrom).then(
+    const { contents } = this.#durable.segments;
+    const hasDamage = await checkEntries(this.#reader, contents, this.checkedFrom).then(
       () => false,
       (thrown: unknown) => this.repairer?.isRepairable(thrown) || Promise.reject(thrown),
     );
     const read = async (): Promise<readonly Entry[]> => {
-      await checkLast(this.#reader, files.state);
-      return await readMemberships(this.#reader, files.state);
+      await checkLast(this.#reader, contents.state);
+      return await readMemberships(this.#reader, contents.state);
     };
     const membershipEntries = await (this.repairer?.repairing(read) ?? read());
     this.#opened = { ...this.#opened, membershipEntries };
@@ -233,35 +235,34 @@ export class LevelLogStore implements LogStore {
 
   #start({ hasDamage }: { readonly hasDamage: boolean }): void {
     const { clock, files, keepsReserve } = this.#parts;
-    const onFailure = (cause: unknown): void => this.#end(writeFailure(cause));
-    files.marker.keepSynced(clock, onFailure);
-    this.#durable.start(onFailure);
+    const { segments } = this.#durable;
+    files.marker.keepSynced(clock, (cause) => this.#end(writeFailure(cause)));
+    // This also removes the segments that a crash has left after a compaction.
+    segments.checkpoint();
     this.#background.push(this.#scrub(hasDamage));
     if (keepsReserve) this.#keepReserve();
     if (this.repairer === undefined) return;
     const run = async (): Promise<void> => {
       // A disk that hangs must not block one more thread of the pool.
       await this.#log.written();
-      if (this.#log.refusal === null) this.#durable.checkpoint();
+      if (this.#log.refusal === null && segments.isAheadOfCheckpoint) segments.checkpoint();
     };
     void this.#repeat('logCheckpoint', { run });
   }
 
   async #scrub(hasRecentDamage: boolean): Promise<void> {
-    const { clock, logger, files } = this.#parts;
+    const { clock, logger } = this.#parts;
     const { opened, checkedFrom, repairer } = this;
     const startedMs = clock.monotonicMs();
     const pace = { clock, signal: this.#closing.signal, wasWritten: () => this.#takeWasWritten() };
     try {
-      // Tables come first, because reading a damaged table can crash LevelDB.
-      await scrubTables(files.uncheckedTables, pace);
       if (hasRecentDamage) await this.#scrubRange(checkedFrom, opened.lastIndex, pace);
       await this.#scrubRange(opened.firstIndex, checkedFrom, pace);
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       logger.info('log-store-checked', { upTo: checkedFrom, tookMs });
       if (repairer === undefined) return;
       await keepScrubbing(pace, repairer, async () => {
-        const first = this.#durable.segmentsFrom;
+        const first = this.#durable.state.firstIndex;
         await this.#scrubRange(first, this.#log.outline.lastIndex, pace);
         return await this.bytesAfter(first);
       });

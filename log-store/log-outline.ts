@@ -64,16 +64,16 @@ export class LogOutline {
     };
   }
 
-  /** Removes the entries from `from` on, and returns the term runs that this removes. */
-  truncate(from: LogIndex): readonly TermRun[] {
+  /** Removes the entries from `from` on. */
+  truncate(from: LogIndex): void {
     assert(
       from >= this.firstIndex,
       `log index ${from} is behind the first index ${this.firstIndex}`,
     );
-    if (from > this.#lastIndex) return [];
+    if (from > this.#lastIndex) return;
     this.#lastIndex = logIndex(from - 1);
     const kept = this.#termRuns.findLastIndex((run) => run.firstIndex < from) + 1;
-    return this.#termRuns.splice(kept);
+    this.#termRuns.length = kept;
   }
 
   /** Removes the entries that the snapshot covers. The snapshot may end after the log does. */
@@ -94,18 +94,16 @@ export class LogOutline {
     this.#termRuns[0] = { term: oldest.term, firstIndex: this.#firstIndex };
   }
 
-  /** Adds the next entry. Returns the new term run if the entry begins one. */
-  append(entry: Pick<Entry, 'term' | 'index'>): TermRun | null {
+  /** Adds the next entry. */
+  append(entry: Pick<Entry, 'term' | 'index'>): void {
     const expected = this.#lastIndex + 1;
     if (entry.index !== expected) fail(`entry ${entry.index} does not follow: ${expected} is next`);
     const { lastTerm } = this;
     if (entry.term < lastTerm)
       fail(`the term falls from ${lastTerm} to ${entry.term} at ${entry.index}`);
     this.#lastIndex = entry.index;
-    if (entry.term === lastTerm && this.#termRuns.length > 0) return null;
-    const run = { term: entry.term, firstIndex: entry.index };
-    this.#termRuns.push(run);
-    return run;
+    if (entry.term !== lastTerm || this.#termRuns.length === 0)
+      this.#termRuns.push({ term: entry.term, firstIndex: entry.index });
   }
 
   /** Returns a copy of `[first, last]`, which later changes do not affect. */

@@ -21,8 +21,6 @@ const chunkBytesMax = 256 * 1024;
 /** A log whose entries can be written again. */
 export interface RepairableLog {
   readonly outline: Pick<LogOutline, 'firstIndex' | 'lastIndex' | 'termAt'>;
-  /** Older entries are in a format that allows no repair. */
-  repairableFrom(): LogIndex;
   /** Like `LogStore.read`, but damage does not end the store. */
   peek(range: ReadRange): Promise<readonly Entry[]>;
   /** Durably replaces a damaged entry that follows an intact one. False if it does not fit. */
@@ -64,8 +62,7 @@ export class LogRepairer {
   }
 
   isRepairable(thrown: unknown): thrown is DamagedEntryError {
-    if (!(thrown instanceof DamagedEntryError)) return false;
-    return !this.#holds(thrown.index) || thrown.index >= this.#options.log.repairableFrom();
+    return thrown instanceof DamagedEntryError;
   }
 
   /** Returns an entry for another member's repair; null if there is no intact copy here. */

@@ -24,22 +24,11 @@ import {
 
 /**
  * Raised when a record or key changes its meaning, or there is a new one that an older program
- * would overlook. A store of an unknown version is refused. A store is created as version 2, and
- * raised when it first needs more, so that a node can go back to an older release until then.
+ * would overlook. A store of an unknown version is refused.
  */
-export const formatVersions = {
-  plain: 2,
-  /** A configuration contains disk ids, or the log is compacted. */
-  withDisks: 3,
-  /** Version 0.2.0 wrote this format: the newest batches may be in a journal only. */
-  withJournal: 4,
-  /** New entries are in segment files. */
-  withSegments: 5,
-} as const;
-
-export function isKnownFormat(version: number): boolean {
-  return Object.values(formatVersions).some((known) => known === version);
-}
+export const logFormat = 5;
+/** `migration/` reads the formats from this one on. */
+export const logFormatMin = 2;
 
 /** The node and the cluster that the log belongs to, and its format. */
 export interface Identity {
@@ -60,8 +49,6 @@ export interface StoredState {
   readonly lastIndex: LogIndex;
   /** Checksum of the newest entry's record: the end of the chain. */
   readonly lastChecksum: number;
-  /** Entries that LevelDB holds from here on may have been in its write-ahead log alone. */
-  readonly recheckFrom: LogIndex;
   /** The indexes of the newest membership entries, ascending; at most `membershipIndexesMax`. */
   readonly membershipIndexes: readonly LogIndex[];
 }
@@ -112,20 +99,13 @@ export function decodeDisk(bytes: Uint8Array): Disk | null {
   });
 }
 
-export function encodeState(state: StoredState): Uint8Array {
-  return frame(frameKind.state, (body) => writeState(body, state));
-}
-
-export function decodeState(bytes: Uint8Array): StoredState | null {
-  return unframe(bytes, frameKind.state, readState);
-}
-
 export function writeState(body: ByteWriter, state: StoredState): void {
   writeInteger(body, state.sequence);
   writeInteger(body, state.hardState.term);
   writeInteger(body, state.firstIndex);
   writeInteger(body, state.lastIndex);
-  writeInteger(body, state.recheckFrom);
+  // Not used, but part of the format: an index from which a reader may check all entries.
+  writeInteger(body, state.firstIndex);
   body.u32(state.lastChecksum);
   // No node id is empty, so the empty text can stand for "no vote".
   writeText(body, state.hardState.votedFor ?? '');
@@ -138,29 +118,13 @@ export function readState(body: ByteReader): StoredState {
   const hardTerm = term(readInteger(body));
   const firstIndex = logIndex(readInteger(body));
   const lastIndex = logIndex(readInteger(body));
-  const recheckFrom = logIndex(readInteger(body));
+  readInteger(body);
   const lastChecksum = body.u32();
   const vote = readText(body);
   if (vote !== '' && !isNodeId(vote)) throw new BytesError(`${vote} is not a valid node id`);
   const hardState = { term: hardTerm, votedFor: vote === '' ? null : nodeId(vote) };
   const membershipIndexes = readIndexes(body);
-  return {
-    sequence,
-    hardState,
-    firstIndex,
-    lastIndex,
-    lastChecksum,
-    recheckFrom,
-    membershipIndexes,
-  };
-}
-
-export function encodeTermRun(run: TermRun): Uint8Array {
-  return frame(frameKind.termRun, (body) => writeTermRun(body, run));
-}
-
-export function decodeTermRun(bytes: Uint8Array): TermRun | null {
-  return unframe(bytes, frameKind.termRun, readTermRun);
+  return { sequence, hardState, firstIndex, lastIndex, lastChecksum, membershipIndexes };
 }
 
 export function writeTermRun(body: ByteWriter, run: TermRun): void {
@@ -169,14 +133,6 @@ export function writeTermRun(body: ByteWriter, run: TermRun): void {
 
 export function readTermRun(body: ByteReader): TermRun {
   return { term: term(readInteger(body)), firstIndex: logIndex(readInteger(body)) };
-}
-
-export function encodeSnapshot(snapshot: StoredSnapshot): Uint8Array {
-  return frame(frameKind.snapshot, (body) => writeSnapshot(body, snapshot));
-}
-
-export function decodeSnapshot(bytes: Uint8Array): StoredSnapshot | null {
-  return unframe(bytes, frameKind.snapshot, readSnapshot);
 }
 
 /** Must come last in its frame, because the membership has no length of its own. */

@@ -8,8 +8,6 @@ import { FatalError } from '../base/fatal.ts';
 import { type Disk, isDiskId } from '../raft/core/disk.ts';
 import { logIndex, type NodeId, term } from '../raft/core/types.ts';
 import { DurableMarker } from './durable-marker.ts';
-import { replayJournal } from './earlier-formats/journal.ts';
-import { readLevelLog, readLevelState } from './earlier-formats/level-state.ts';
 import {
   type Engine,
   type EngineOptions,
@@ -19,32 +17,32 @@ import {
   readValue,
 } from './engine.ts';
 import { logStoreCorrupt, writeFailure } from './errors.ts';
-import { allKeys, diskKey, identityKey, stateKey } from './keys.ts';
-import type { LogOutline } from './log-outline.ts';
+import { checkpointKey, diskKey, identityKey } from './keys.ts';
 import {
   type DurableMark,
   decodeDisk,
   decodeIdentity,
   encodeDisk,
   encodeIdentity,
-  encodeState,
-  formatVersions,
   type Identity,
-  isKnownFormat,
-  type StoredSnapshot,
+  logFormat,
+  logFormatMin,
   type StoredState,
 } from './meta-codec.ts';
 import { checkMark } from './open-check.ts';
 import { chainStart } from './record-codec.ts';
 import { type BatchRepairOptions, repairBatch } from './segments/batch-repair.ts';
+import { encodeCheckpoint } from './segments/checkpoint-codec.ts';
+import { newSalt } from './segments/checkpoint-writes.ts';
 import { SegmentFiles } from './segments/segment-files.ts';
+import { emptySegment } from './segments/segment-index.ts';
 import { type Recovered, recoverSegments } from './segments/segment-recovery.ts';
 import { checkTablesBeforeOpen } from './table-check.ts';
 
 const engineDirectoryName = 'level';
 const markerFile = 'durable-mark';
 
-/** This many bytes of tables are checked before LevelDB opens, and the rest in the background. */
+/** This many bytes of tables are checked before LevelDB opens, and the rest before a long read. */
 const tableBytesMax = 64 * 1024 * 1024;
 
 export interface OpenFilesOptions {
@@ -56,23 +54,29 @@ export interface OpenFilesOptions {
   readonly repair?: BatchRepairOptions | undefined;
 }
 
-/** The log as it was found at open. */
-export interface FoundLog {
-  readonly state: StoredState;
-  /** Null when nothing was compacted away. */
-  readonly snapshot: StoredSnapshot | null;
-  readonly outline: LogOutline;
-  /** Null in the formats before segments. */
-  readonly recovered: Recovered | null;
-}
-
-export interface OpenedFiles extends FoundLog {
+/** A directory whose lock this process holds, and that belongs to this node. */
+export interface LockedFiles {
+  readonly directory: string;
   readonly engine: Engine;
-  readonly marker: DurableMarker;
   readonly identity: Identity;
-  readonly disk: Disk;
   /** Tables of the engine whose blocks were not read yet. */
   readonly uncheckedTables: readonly string[];
+  /** Throws if batches that were reported durable are missing. */
+  checkState(state: StoredState): void;
+  /** Loads the checkpoint, replays the batches after it, and checks the resulting state. */
+  recoverSegments(): Promise<Recovered>;
+}
+
+/** Finds the log in the files. Its state has passed `checkState`. */
+export type LoadLog<Log> = (
+  files: LockedFiles,
+) => Promise<{ readonly log: Log; readonly state: StoredState }>;
+
+export interface OpenedFiles<Log> {
+  readonly engine: Engine;
+  readonly marker: DurableMarker;
+  readonly disk: Disk;
+  readonly log: Log;
 }
 
 const emptyState: StoredState = {
@@ -81,25 +85,30 @@ const emptyState: StoredState = {
   firstIndex: logIndex(1),
   lastIndex: logIndex(0),
   lastChecksum: chainStart,
-  recheckFrom: logIndex(1),
   membershipIndexes: [],
 };
 
 /**
- * Opens or creates LevelDB and the durable mark, replays the newest batches, and checks that they
- * belong to this node and are consistent. The mark is created last, before the first write. So a
- * directory without the mark has never reported a batch durable, or has lost the file.
+ * Opens or creates LevelDB and the durable mark, checks that they belong to this node, and loads
+ * the log. The mark is created last, before the first write. So a directory without the mark has
+ * never reported a batch durable, or has lost the file.
  */
-export async function openFiles(options: OpenFilesOptions): Promise<OpenedFiles> {
+export async function openFiles<Log>(
+  options: OpenFilesOptions,
+  load: LoadLog<Log>,
+): Promise<OpenedFiles<Log>> {
   try {
     await mkdir(options.directory, { recursive: true });
-    return await openBoth(options);
+    return await openBoth(options, load);
   } catch (thrown) {
     throw writeFailure(thrown);
   }
 }
 
-async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
+async function openBoth<Log>(
+  options: OpenFilesOptions,
+  load: LoadLog<Log>,
+): Promise<OpenedFiles<Log>> {
   const engineDirectory = join(options.directory, engineDirectoryName);
   const markerPath = join(options.directory, markerFile);
   const hadTables = await holdsTables(engineDirectory);
@@ -112,13 +121,22 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
     const mayCreate = existing === null && !hadTables;
     engine = await openEngine(engineDirectory, { ...options.engineOptions, mayCreate });
     if (existing === null) await createIfEmpty(engine, options);
-    const identity = await readIdentity(engine, options);
-    const found = await readLog(engine, { ...options, identity, mark: existing?.mark ?? null });
-    const disk = await readOrCreateDiskId(engine, found.state);
-    marker ??= await makeMarker(markerPath, found.state);
-    const { sequence, hardState, lastIndex } = found.state;
-    await promisify(marker.write.bind(marker))({ sequence, term: hardState.term, lastIndex });
-    return { ...found, engine, marker, identity, disk, uncheckedTables };
+    const checkState = (found: StoredState): void =>
+      existing === null ? checkUnused(found, markerPath) : checkMark(found, existing.mark);
+    const { log, state } = await load({
+      directory: options.directory,
+      engine,
+      identity: await readIdentity(engine, options),
+      uncheckedTables,
+      checkState,
+      recoverSegments: recovery(engine, options, checkState),
+    });
+    const disk = await readOrCreateDiskId(engine, state);
+    const { sequence, hardState, lastIndex } = state;
+    const mark = { sequence, term: hardState.term, lastIndex };
+    marker ??= await makeMarker(markerPath, mark);
+    await promisify(marker.write.bind(marker))(mark);
+    return { engine, marker, disk, log };
   } catch (thrown) {
     // An error while closing must not hide the original error.
     await Promise.allSettled([marker?.close(), engine?.close()]);
@@ -126,37 +144,27 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
   }
 }
 
-async function readLog(
+function recovery(
   engine: Engine,
-  known: OpenFilesOptions & {
-    readonly identity: Identity;
-    readonly mark: DurableMark | null;
-  },
-): Promise<FoundLog> {
-  const { directory, identity, mark, repair } = known;
-  if (identity.formatVersion === formatVersions.withSegments) {
-    const files = new SegmentFiles(directory);
-    const recovered = await recoverSegments(engine, files, {
-      checkState: (found) => mark && checkMark(found, mark),
+  { directory, repair }: OpenFilesOptions,
+  checkState: (state: StoredState) => void,
+): () => Promise<Recovered> {
+  const files = new SegmentFiles(directory);
+  return () =>
+    recoverSegments(engine, files, {
+      checkState,
       repair: async (batch) => repair !== undefined && (await repairBatch(batch, files, repair)),
     });
-    const { state, snapshot, outline } = recovered.contents;
-    return { state, snapshot, outline, recovered };
-  }
-  if (identity.formatVersion === formatVersions.withJournal)
-    await replayJournal(engine, directory, (await readLevelState(engine)).sequence);
-  const state = await readLevelState(engine);
-  if (mark !== null) checkMark(state, mark);
-  return { state, ...(await readLevelLog(engine, state)), recovered: null };
 }
 
-async function makeMarker(path: string, state: StoredState): Promise<DurableMarker> {
-  const { sequence, hardState, lastIndex } = state;
-  if (sequence > 0) {
-    const reason = `${path} is missing, so it is unknown which writes were reported durable`;
-    throw logStoreCorrupt({ index: null, reason });
-  }
-  const marker = await DurableMarker.create(path, { sequence, term: hardState.term, lastIndex });
+function checkUnused({ sequence }: StoredState, markerPath: string): void {
+  if (sequence === 0) return;
+  const reason = `${markerPath} is missing, so it is unknown which writes were reported durable`;
+  throw logStoreCorrupt({ index: null, reason });
+}
+
+async function makeMarker(path: string, mark: DurableMark): Promise<DurableMarker> {
+  const marker = await DurableMarker.create(path, mark);
   await syncDirectory(dirname(dirname(path)));
   return marker;
 }
@@ -177,14 +185,17 @@ async function readOrCreateDiskId(engine: Engine, { lastIndex }: StoredState): P
 }
 
 async function createIfEmpty(engine: Engine, options: OpenFilesOptions): Promise<void> {
-  const [anyKey] = await engine.keys({ ...allKeys, limit: 1 }).all();
+  const [anyKey] = await engine.keys({ limit: 1 }).all();
   if (anyKey !== undefined) return;
-  const { clusterId, nodeId } = options;
-  const identity = { formatVersion: formatVersions.plain, clusterId, nodeId };
+  const { directory, clusterId, nodeId } = options;
+  await new SegmentFiles(directory).createDirectory();
+  const identity = encodeIdentity({ formatVersion: logFormat, clusterId, nodeId });
+  const empty = { state: emptyState, snapshot: null, termRuns: [], active: emptySegment(1) };
+  const checkpoint = encodeCheckpoint({ ...empty, salt: newSalt(), firstSegment: 1 });
   await engine.batch(
     [
-      { type: 'put', key: identityKey, value: encodeIdentity(identity) },
-      { type: 'put', key: stateKey, value: encodeState(emptyState) },
+      { type: 'put', key: identityKey, value: identity },
+      { type: 'put', key: checkpointKey, value: checkpoint },
     ],
     { sync: true },
   );
@@ -194,10 +205,10 @@ async function readIdentity(engine: Engine, options: OpenFilesOptions): Promise<
   const name = 'the record of its owner';
   const identity = await readValue(engine, identityKey, { decode: decodeIdentity, name });
   const { directory, clusterId, nodeId } = options;
-  if (!isKnownFormat(identity.formatVersion)) {
+  if (identity.formatVersion < logFormatMin || identity.formatVersion > logFormat) {
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} has log format ${identity.formatVersion}, this program has ${formatVersions.withSegments}; use the program that wrote it`,
+      `${directory} has log format ${identity.formatVersion}, this program has ${logFormat}; use the program that wrote it`,
     );
   }
   if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {

@@ -16,7 +16,7 @@ export async function restoreRecord(
 ): Promise<boolean> {
   const { index } = entry;
   const { firstIndex, lastIndex, lastChecksum } = log.state;
-  const overwrite = log.restorerOf(index);
+  const overwrite = log.segments.restorerOf(index);
   const next = logIndex(index + 1);
   const [previous, expected] = await Promise.allSettled([
     index === firstIndex ? log.baseChecksum : reader.checksumAt(logIndex(index - 1)),

@@ -2,7 +2,6 @@ import type { Clock } from '../base/clock.ts';
 import { codeOf } from '../base/errors.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import type { LogRepairer } from './log-repairer.ts';
-import { checkTable } from './table-check.ts';
 
 // The background check of the log, which finds damage while other members can still repair it.
 
@@ -43,13 +42,6 @@ export interface ScrubRecordsOptions extends Pace {
   }) => Promise<number>;
   /** Without it, any damage ends the check. */
   readonly repairer?: LogRepairer | undefined;
-}
-
-/** Checks the LevelDB tables that were not read at open, with a pause after each. */
-export async function scrubTables(paths: readonly string[], pace: Pace): Promise<void> {
-  for (const path of paths) {
-    await withPause(pace, () => checkTable(path, { withBlocks: true }));
-  }
 }
 
 /**

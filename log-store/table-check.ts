@@ -3,9 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { BytesError } from '../base/bytes.ts';
 import { withDescriptor } from '../base/descriptors.ts';
 import { codeOf } from '../base/errors.ts';
-import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import { logStoreCorrupt } from './errors.ts';
-import { entryKeyIndex } from './keys.ts';
 import { decodeLiveTables } from './manifest-codec.ts';
 import {
   type BlockHandle,
@@ -19,12 +17,6 @@ import {
 
 /** Adjacent blocks are read together, up to this size. */
 const readBytesMax = 1024 * 1024;
-const entryKeyLength = 9;
-
-interface TableFault {
-  readonly index: LogIndex | null;
-  readonly reason: string;
-}
 
 /**
  * Checks LevelDB's tables before it opens: the footers and indexes of all, and the blocks of the
@@ -45,27 +37,34 @@ export async function checkTablesBeforeOpen(
   return unread;
 }
 
-/** Checks one table, and returns its size: 0 if LevelDB has merged it into another meanwhile. */
-export async function checkTable(
-  path: string,
-  options: { readonly withBlocks: boolean },
-): Promise<number> {
-  const file = await openIfThere(path);
-  if (file === null) return 0;
-  try {
-    const { size } = await file.stat();
-    const fault = await findFault(file, { size, ...options });
-    if (fault !== null && (await isLive(path))) {
-      const reason = `table ${basename(path)}: ${fault.reason}`;
-      throw logStoreCorrupt({ index: fault.index, reason });
-    }
-    return size;
-  } finally {
-    await file.close();
+/** Checks the tables that `checkTablesBeforeOpen` has left out. */
+export async function checkTables(
+  paths: readonly string[],
+  onProgress?: (share: number) => void,
+): Promise<void> {
+  for (const [done, path] of paths.entries()) {
+    onProgress?.(done / paths.length);
+    await checkTable(path, { withBlocks: true });
   }
 }
 
-/** Lists the tables, newest first, because the newest hold the end of the log. */
+/** Checks one table, and returns its size: 0 if LevelDB has merged it into another meanwhile. */
+async function checkTable(
+  path: string,
+  options: { readonly withBlocks: boolean },
+): Promise<number> {
+  await using file = await openIfThere(path);
+  if (file === null) return 0;
+  const { size } = await file.stat();
+  await readTable(file, { size, ...options }).catch(async (thrown: unknown) => {
+    if (!(thrown instanceof BytesError)) throw thrown;
+    const reason = `table ${basename(path)}: ${thrown.message}`;
+    if (await isLive(path)) throw logStoreCorrupt({ index: null, reason });
+  });
+  return size;
+}
+
+/** Lists the tables, newest first, because the newest hold the state of the log. */
 async function tablesOf(directory: string): Promise<string[]> {
   const names = await withDescriptor(() => readdir(directory)).catch((thrown: unknown) => {
     if (codeOf(thrown) === 'ENOENT') return [];
@@ -98,39 +97,24 @@ function tableNumber(name: string): number {
   return Number.parseInt(name, 10);
 }
 
-async function findFault(
+/** Throws a `BytesError` for damage. */
+async function readTable(
   file: FileHandle,
-  options: { readonly size: number; readonly withBlocks: boolean },
-): Promise<TableFault | null> {
-  let entries: IndexEntry[];
-  try {
-    const { size } = options;
-    if (size < footerLength) return { index: null, reason: `it has ${size} bytes` };
-    const footer = decodeFooter(await readExactly(file, size - footerLength, footerLength));
-    checkBlock(await readBlocks(file, footer.metaindex, size));
-    entries = decodeIndex(checkBlock(await readBlocks(file, footer.index, size)));
-  } catch (thrown) {
-    if (thrown instanceof BytesError) return { index: null, reason: thrown.message };
-    throw thrown;
-  }
-  return options.withBlocks ? findBlockFault(file, entries, options.size) : null;
-}
-
-async function findBlockFault(
-  file: FileHandle,
-  entries: readonly IndexEntry[],
-  size: number,
-): Promise<TableFault | null> {
-  for (let start = 0; start < entries.length;) {
+  { size, withBlocks }: { readonly size: number; readonly withBlocks: boolean },
+): Promise<void> {
+  if (size < footerLength) throw new BytesError(`it has ${size} bytes`);
+  const footer = decodeFooter(await readExactly(file, size - footerLength, footerLength));
+  checkBlock(await readBlocks(file, footer.metaindex, size));
+  const entries = decodeIndex(checkBlock(await readBlocks(file, footer.index, size)));
+  for (let start = 0; withBlocks && start < entries.length;) {
     const run = neighbours(entries, start);
-    const fault = await findRunFault(file, run, size);
-    if (fault !== null) {
-      const before = entries[start + fault.position - 1];
-      return { index: faultIndex(before, run[fault.position]), reason: fault.reason };
-    }
+    const offset = run[0]?.block.offset ?? 0;
+    const length = run.reduce((sum, { block }) => sum + block.length + blockTrailerLength, 0);
+    const bytes = await readBlocks(file, { offset, length: length - blockTrailerLength }, size);
+    for (const { block } of run)
+      checkBlock(bytes.subarray(block.offset - offset, endOf(block) - offset));
     start += run.length;
   }
-  return null;
 }
 
 /** Returns the adjacent blocks from `start` on that fit into one read. */
@@ -149,44 +133,8 @@ function neighbours(entries: readonly IndexEntry[], start: number): IndexEntry[]
   return run;
 }
 
-async function findRunFault(
-  file: FileHandle,
-  run: readonly IndexEntry[],
-  size: number,
-): Promise<{ readonly position: number; readonly reason: string } | null> {
-  const offset = run[0]?.block.offset ?? 0;
-  let position = 0;
-  try {
-    const length = run.reduce((sum, { block }) => sum + block.length + blockTrailerLength, 0);
-    const bytes = await readBlocks(file, { offset, length: length - blockTrailerLength }, size);
-    for (const { block } of run) {
-      checkBlock(bytes.subarray(block.offset - offset, endOf(block) - offset));
-      position += 1;
-    }
-    return null;
-  } catch (thrown) {
-    if (thrown instanceof BytesError) return { position, reason: thrown.message };
-    throw thrown;
-  }
-}
-
 function endOf(block: BlockHandle): number {
   return block.offset + block.length + blockTrailerLength;
-}
-
-/** The first entry that a damaged block can hold, or else the last, according to the index keys. */
-function faultIndex(
-  before: IndexEntry | undefined,
-  damaged: IndexEntry | undefined,
-): LogIndex | null {
-  const last = damaged === undefined ? null : keyIndex(damaged.key);
-  const lastBefore = before === undefined ? null : keyIndex(before.key);
-  return lastBefore === null ? last : logIndex(lastBefore + 1);
-}
-
-/** LevelDB's internal keys are our keys with a trailer. */
-function keyIndex(key: Uint8Array): LogIndex | null {
-  return key.length < entryKeyLength ? null : entryKeyIndex(key.subarray(0, entryKeyLength));
 }
 
 /** A block, or several in a row, with the trailer of the last. */

@@ -4,7 +4,7 @@ import { type AcceptedBatch, truncates } from './accepted-log.ts';
 import { membershipIndexesMax, type StoredSnapshot, type StoredState } from './meta-codec.ts';
 import { chainStart, encodeRecord } from './record-codec.ts';
 
-/** A batch as it goes to disk, in any format. */
+/** A batch as it goes to disk. */
 export interface WritePlan {
   /** Null unless entries are removed. */
   readonly truncateFrom: LogIndex | null;
@@ -31,7 +31,7 @@ export async function planRemovals(
   context: Pick<WritePlan, 'state' | 'snapshot'> & { readonly checksums: Checksums },
 ): Promise<Removals> {
   const { batch } = accepted;
-  let { firstIndex, lastIndex, lastChecksum, recheckFrom, membershipIndexes } = context.state;
+  let { firstIndex, lastIndex, lastChecksum, membershipIndexes } = context.state;
   const checksumAt = async (index: LogIndex): Promise<number> =>
     index < firstIndex
       ? (context.snapshot?.checksum ?? chainStart)
@@ -41,7 +41,6 @@ export async function planRemovals(
   if (truncateFrom !== null) {
     lastIndex = logIndex(truncateFrom - 1);
     lastChecksum = await checksumAt(lastIndex);
-    recheckFrom = logIndex(Math.min(recheckFrom, truncateFrom));
     membershipIndexes = membershipIndexes.filter((index) => index < truncateFrom);
   }
 
@@ -54,7 +53,7 @@ export async function planRemovals(
     if (!isHeld) [lastIndex, lastChecksum] = [index, chainStart];
   }
 
-  const changed = { firstIndex, lastIndex, lastChecksum, recheckFrom, membershipIndexes };
+  const changed = { firstIndex, lastIndex, lastChecksum, membershipIndexes };
   return { truncateFrom, snapshot, state: { ...context.state, ...changed } };
 }
 
@@ -62,7 +61,7 @@ export async function planRemovals(
 export function planWrite(batch: AcceptedBatch['batch'], removals: Removals): WritePlan {
   const { entries } = batch;
   const { truncateFrom, snapshot, state: before } = removals;
-  const { firstIndex, recheckFrom } = before;
+  const { firstIndex } = before;
   let { lastIndex, lastChecksum, membershipIndexes } = before;
   const records = entries.map((entry) => {
     const { buffers, checksum } = encodeRecord(entry, lastChecksum);
@@ -75,14 +74,6 @@ export function planWrite(batch: AcceptedBatch['batch'], removals: Removals): Wr
 
   const sequence = before.sequence + 1;
   const hardState = batch.hardState ?? before.hardState;
-  const state = {
-    sequence,
-    hardState,
-    firstIndex,
-    lastIndex,
-    lastChecksum,
-    recheckFrom,
-    membershipIndexes,
-  };
+  const state = { sequence, hardState, firstIndex, lastIndex, lastChecksum, membershipIndexes };
   return { truncateFrom, snapshot, entries, records, state };
 }

@@ -6,23 +6,21 @@ import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { listTree } from '../../base/list-tree.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { openLevelLogStore } from '../../log-store/level-log-store.ts';
+import { openReadOnlyLog, type ReadOnlyLog } from '../../log-store/read-only-log.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { SnapshotDirectory } from '../../mysql-bridge/storage/snapshot/snapshot-directory.ts';
 import type { DataIdentity } from '../../node/directory/data-directory.ts';
 import { readIdentity } from '../../node/directory/data-directory.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { snapshotPaths } from '../../node/wiring/snapshot-wiring.ts';
-import type { Disk } from '../../raft/core/disk.ts';
 import type { EntryId } from '../../raft/core/types.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
-import type { LogStore } from '../../raft/log-store.ts';
 
 /** The contents of a stopped node's data directory. */
 export interface SurvivingNode extends AsyncDisposable {
   readonly directory: string;
   readonly identity: DataIdentity;
-  readonly store: LogStore & { readonly disk: Disk };
+  readonly store: ReadOnlyLog;
   readonly snapshots: SnapshotDirectory;
   /** The term and the index of its newest log entry. */
   readonly last: EntryId;
@@ -43,10 +41,8 @@ export async function readSurvivingNode(directory: string, clock: Clock): Promis
   const mirror = await mkdtemp(join(tmpdir(), 'binraft-recover-'));
   closers.defer(() => rm(mirror, { recursive: true, force: true }));
   await mirrorLog(dataPath(directory, 'log'), mirror);
-  const context = { clock, logger: silentLogger };
-  const store = await openLevelLogStore({
-    ...context,
-    ...identity,
+  const store = await openReadOnlyLog({
+    clusterId: identity.clusterId,
     directory: mirror,
     nodeId: nodeId(identity.node),
   }).catch((thrown: unknown) => {
@@ -56,7 +52,8 @@ export async function readSurvivingNode(directory: string, clock: Clock): Promis
   });
   closers.use(store);
   const snapshots = await SnapshotDirectory.open({
-    ...context,
+    clock,
+    logger: silentLogger,
     ...snapshotPaths(directory),
     mebibytesPerSecond: 0,
   });

@@ -1,4 +1,5 @@
 import type { Entry } from '../../raft/core/entry.ts';
+import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { LogOutline } from '../log-outline.ts';
 import type { StoredSnapshot, StoredState } from '../meta-codec.ts';
 import { recordLength } from '../record-codec.ts';
@@ -45,6 +46,12 @@ export class SegmentContents {
 
   get snapshot(): StoredSnapshot | null {
     return this.#snapshot;
+  }
+
+  /** The first index of about the newest `bytes` of the log. */
+  recentFrom(bytes: number): LogIndex {
+    const { firstIndex, lastIndex } = this.#state;
+    return logIndex(Math.max(firstIndex, Math.min(this.index.indexBefore(bytes) ?? 0, lastIndex)));
   }
 
   /** Valid until the next batch. */

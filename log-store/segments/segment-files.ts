@@ -20,7 +20,7 @@ export class SegmentFiles {
     return join(this.#directory, `${String(number).padStart(10, '0')}.segment`);
   }
 
-  /** Creates the directory durably. An interrupted change of format may have left one. */
+  /** Creates the directory durably, and empty. An interrupted attempt may have left one. */
   async createDirectory(): Promise<void> {
     await rm(this.#directory, { recursive: true, force: true });
     await mkdir(this.#directory);
@@ -73,6 +73,12 @@ export class SegmentFiles {
   /** The removal is not synced: a file that comes back after a power cut is removed again. */
   async removeBefore(number: number): Promise<void> {
     for (const found of await this.numbers()) if (found < number) await rm(this.pathOf(found));
+  }
+
+  /** A journaling file system counts the space as free only when its release is durable. */
+  async removeFrom(number: number): Promise<void> {
+    for (const found of await this.numbers()) if (found >= number) await rm(this.pathOf(found));
+    await syncDirectory(this.#directory);
   }
 }
 

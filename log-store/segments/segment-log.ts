@@ -1,19 +1,17 @@
-import { randomInt } from 'node:crypto';
 import { promisify } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { totalLength } from '../../base/bytes.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import type { Done } from '../accepted-log.ts';
-import type { BatchOperation, Engine } from '../engine.ts';
+import type { Engine } from '../engine.ts';
 import { isOutOfSpace } from '../errors.ts';
-import { checkpointKey, segmentKey } from '../keys.ts';
 import type { WritePlan } from '../write-plan.ts';
 import { encodeBatchHeader } from './batch-codec.ts';
-import { type Checkpoint, encodeCheckpoint, encodeSegment } from './checkpoint-codec.ts';
+import { checkpointWrites } from './checkpoint-writes.ts';
 import type { LogReserve } from './log-reserve.ts';
-import { SegmentContents } from './segment-contents.ts';
+import type { SegmentContents } from './segment-contents.ts';
 import type { SegmentFiles } from './segment-files.ts';
-import { emptySegment, type Span } from './segment-index.ts';
+import type { Span } from './segment-index.ts';
 import type { Recovered } from './segment-recovery.ts';
 import { SegmentWriter } from './segment-writer.ts';
 import { offsetToRestore, recordsOf } from './span-records.ts';
@@ -38,6 +36,10 @@ export const defaultSegmentSizes: SegmentSizes = {
   segmentBytesMax: 128 * mebibyte,
   checkpointBytes: 16 * mebibyte,
 };
+
+export function fullSegmentBytes(sizes: SegmentSizes, logBytes: number): number {
+  return Math.min(Math.max(logBytes / 8, sizes.segmentBytesMin), sizes.segmentBytesMax);
+}
 
 export interface SegmentLogOptions {
   readonly engine: Engine;
@@ -65,26 +67,6 @@ export class SegmentLog {
     this.contents = contents;
     this.#stored = stored;
     this.#options = options;
-  }
-
-  /**
-   * Continues a log of version 0.2.0 or earlier in segments. One synced write to LevelDB makes the
-   * change, together with `operations`, so a crash leaves either format. No entry is moved.
-   */
-  static async begin(
-    log: Pick<Checkpoint, 'state' | 'snapshot' | 'termRuns'>,
-    operations: readonly BatchOperation[],
-    options: SegmentLogOptions,
-  ): Promise<SegmentLog> {
-    const salt = randomInt(1, 2 ** 32);
-    const checkpoint = { ...log, salt, firstSegment: 1, active: emptySegment(1) };
-    await options.files.createDirectory();
-    const value = encodeCheckpoint(checkpoint);
-    await options.engine.batch([...operations, { type: 'put', key: checkpointKey, value }], {
-      sync: true,
-    });
-    const contents = new SegmentContents(checkpoint, []);
-    return new SegmentLog({ contents, stored: { from: 1, to: 1 } }, options);
   }
 
   /** Calls back when the batch is durable. One call at a time. */
@@ -187,9 +169,8 @@ export class SegmentLog {
   async #replaceWriter(): Promise<SegmentWriter> {
     await this.#writer?.close();
     const { index } = this.contents;
-    const { segmentBytesMin, segmentBytesMax } = this.#options.sizes;
-    const share = index.bytesFrom(this.contents.state.firstIndex) / 8;
-    this.#fullAtBytes = Math.min(Math.max(share, segmentBytesMin), segmentBytesMax);
+    const logBytes = index.bytesFrom(this.contents.state.firstIndex);
+    this.#fullAtBytes = fullSegmentBytes(this.#options.sizes, logBytes);
     const isFull = this.#writer !== null || index.active.bytes >= this.#fullAtBytes;
     if (isFull) index.beginSegment();
     const { number, bytes } = index.active;
@@ -208,27 +189,14 @@ export class SegmentLog {
     const after = { from: checkpoint.firstSegment, to: checkpoint.active.number };
     // Without a checkpoint an open only replays more. But one that frees space must be tried.
     if (!hasSpace && after.from === before.from) return;
-    const operations: BatchOperation[] = [
-      { type: 'put', key: checkpointKey, value: encodeCheckpoint(checkpoint) },
-    ];
-    for (let number = before.from; number < Math.min(before.to, after.from); number += 1)
-      operations.push({ type: 'del', key: segmentKey(number) });
-    for (const segment of index.segments) {
-      if (segment.number >= before.to && segment.number < after.to)
-        operations.push({
-          type: 'put',
-          key: segmentKey(segment.number),
-          value: encodeSegment(segment),
-        });
-    }
-    await engine.batch(operations, { sync: true });
+    await engine.batch(checkpointWrites(checkpoint, index.segments, before), { sync: true });
     this.#stored = after;
     await awaitReads();
     await files.removeBefore(after.from);
   }
 }
 
-async function* readSpans(
+export async function* readSpans(
   files: SegmentFiles,
   spans: Iterable<Span>,
   first: LogIndex,

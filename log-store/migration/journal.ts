@@ -5,11 +5,10 @@ import { codeOf } from '../../base/errors.ts';
 import { type BatchOperation, type Engine, readValue } from '../engine.ts';
 import { logStoreCorrupt } from '../errors.ts';
 import { frameKind, unframe } from '../frame-codec.ts';
-import { journalKey } from '../keys.ts';
+import { journalKey } from './level-keys.ts';
 
 /**
- * Version 0.2.0 made a batch durable in a journal, and gave it to LevelDB later. This release only
- * replays that file, and leaves it for a node that goes back to 0.2.0.
+ * Version 0.2.0 made a batch durable in a journal, and gave it to LevelDB later.
  *
  * The file is overwritten in a circle. Each frame begins a block, and holds LevelDB's operations
  * for one batch. Numbers are little-endian:

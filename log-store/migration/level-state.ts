@@ -4,28 +4,32 @@ import type { TermRun } from '../../raft/core/term-runs.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { type Engine, readKey, readValue } from '../engine.ts';
 import { logStoreCorrupt } from '../errors.ts';
-import {
-  entryKey,
-  entryKeyIndex,
-  entryKeys,
-  snapshotKey,
-  stateKey,
-  termRunKey,
-  termRunKeys,
-} from '../keys.ts';
+import { frameKind, unframe } from '../frame-codec.ts';
 import { LogOutline } from '../log-outline.ts';
 import {
-  decodeSnapshot,
-  decodeState,
-  decodeTermRun,
+  readSnapshot,
+  readState,
+  readTermRun,
   type StoredSnapshot,
   type StoredState,
 } from '../meta-codec.ts';
+import {
+  entryKey,
+  entryKeyIndex,
+  entryKeysEnd,
+  snapshotKey,
+  stateKey,
+  termRunKey,
+  termRunKeysEnd,
+} from './level-keys.ts';
 
 // Version 0.2.0 and earlier wrote the log formats 2 to 4. This file opens such a log.
 
 export function readLevelState(engine: Engine): Promise<StoredState> {
-  return readValue(engine, stateKey, { decode: decodeState, name: 'the record of its state' });
+  return readValue(engine, stateKey, {
+    decode: (bytes) => unframe(bytes, frameKind.state, readState),
+    name: 'the record of its state',
+  });
 }
 
 /** Also checks that LevelDB's entries begin and end where the state says. */
@@ -33,16 +37,16 @@ export async function readLevelLog(
   engine: Engine,
   state: StoredState,
 ): Promise<{ readonly snapshot: StoredSnapshot | null; readonly outline: LogOutline }> {
-  const snapshot = await readSnapshot(engine, state);
+  const snapshot = await findSnapshot(engine, state);
   const outline = await readOutline(engine, state, snapshot?.meta ?? null);
   await checkEnds(engine, outline);
   return { snapshot, outline };
 }
 
 /** A log that begins after entry 1 must have a snapshot record for the compacted entries. */
-async function readSnapshot(engine: Engine, state: StoredState): Promise<StoredSnapshot | null> {
+async function findSnapshot(engine: Engine, state: StoredState): Promise<StoredSnapshot | null> {
   const bytes = await readKey(engine, snapshotKey);
-  const snapshot = bytes === undefined ? null : decodeSnapshot(bytes);
+  const snapshot = bytes === undefined ? null : unframe(bytes, frameKind.snapshot, readSnapshot);
   const isFound = bytes === undefined || snapshot !== null;
   const last = snapshot?.meta.last.index ?? 0;
   if (isFound && last + 1 === state.firstIndex) return snapshot;
@@ -58,10 +62,10 @@ async function readOutline(
 ): Promise<LogOutline> {
   const { firstIndex, lastIndex } = state;
   const termRuns: TermRun[] = [];
-  // Runs before the first index are compacted, and the sweeper will delete them.
-  const range = { ...termRunKeys, gte: termRunKey(firstIndex), fillCache: false };
+  // Runs before the first index are compacted, but may not have been deleted yet.
+  const range = { gte: termRunKey(firstIndex), lt: termRunKeysEnd, fillCache: false };
   for await (const [key, value] of engine.iterator(range)) {
-    const run = decodeTermRun(value);
+    const run = unframe(value, frameKind.termRun, readTermRun);
     if (run === null || !bytesEqual(key, termRunKey(run.firstIndex))) {
       throw logStoreCorrupt({ index: null, reason: 'the record of a term is damaged' });
     }
@@ -104,7 +108,7 @@ async function oneKey(
   engine: Engine,
   options: { readonly gte: Uint8Array; readonly reverse: boolean },
 ): Promise<LogIndex | undefined> {
-  const [key] = await engine.keys({ ...entryKeys, ...options, limit: 1, fillCache: false }).all();
+  const [key] = await engine.keys({ ...options, lt: entryKeysEnd, limit: 1 }).all();
   if (key === undefined) return undefined;
   const index = entryKeyIndex(key);
   if (index === null) throw logStoreCorrupt({ index: null, reason: 'it holds a foreign key' });

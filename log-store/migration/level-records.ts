@@ -1,17 +1,14 @@
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import type { Engine } from '../engine.ts';
-import { entryKey } from '../keys.ts';
 import type { RecordRange } from '../record-reader.ts';
+import { entryKey } from './level-keys.ts';
 
 /** Limits on what LevelDB returns in one round trip to the thread pool. */
 const chunkRecordsMax = 128;
 const chunkBytesMin = 16 * 1024;
 const chunkBytesMax = 1024 * 1024;
 
-/**
- * Version 0.2.0 and earlier kept entries in LevelDB, and this reads them. They stay there until the
- * log is compacted past them. Each record carries its index, so the keys are not read.
- */
+/** Reads entries that are in LevelDB. Each record carries its index, so the keys are not read. */
 export async function* readLevelRecords(
   engine: Engine,
   range: RecordRange,
