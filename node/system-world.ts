@@ -37,6 +37,7 @@ import { environment } from './config/environment.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
+import { raiseFormat } from './directory/data-directory.ts';
 import { openFlagFile } from './directory/flag-file.ts';
 import { dataPath } from './directory/layout.ts';
 import { recordLogWrite } from './heap-growth.ts';
@@ -82,6 +83,7 @@ export function systemWorld(clock: Clock): World {
         onWrite: recordLogWrite,
       });
       try {
+        await raiseFormat(config.dataDirectory);
         checkMembers(store.opened, config, readMembersFile(config).listed);
         return store;
       } catch (thrown) {

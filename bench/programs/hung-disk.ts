@@ -10,8 +10,8 @@ import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { restartWithOwnMounts, Volume } from '../../test/support/volume.ts';
 
-// Freezes the file system under a log store, before and after it has segments, and counts how often
-// that stops the main thread, which sends a node's heartbeats. Needs root and ext4.
+// Freezes the file system under a log store, and counts how often that stops the main thread, which
+// sends a node's heartbeats. Needs root and ext4.
 // `node bench/programs/hung-disk.ts [--hangs 10] [--write-every-ms 20]`
 
 const { values } = parseArgs({
@@ -30,22 +30,21 @@ const directory = mkdtempSync(join(tmpdir(), 'binraft-hung-'));
 const mountPoint = join(directory, 'disk');
 const volume = await Volume.create(mountPoint);
 try {
-  const rows = [await measure(false), await measure(true)];
-  const headers = ['segments', 'hangs', 'blocked a write', 'blocked the main thread'];
+  const rows = [await measure()];
+  const headers = ['hangs', 'blocked a write', 'blocked the main thread'];
   process.stdout.write(`${renderTable(headers, rows, { colours: false })}\n`);
 } finally {
   await volume.unmount();
   rmSync(directory, { recursive: true });
 }
 
-async function measure(hasSegments: boolean): Promise<string[]> {
+async function measure(): Promise<string[]> {
   await using store = await openLevelLogStore({
-    directory: join(mountPoint, hasSegments ? 'with' : 'without'),
+    directory: join(mountPoint, 'log'),
     clusterId: 'hung',
     nodeId: nodeId('n1'),
     logger: silentLogger,
   });
-  if (hasSegments) store.startSegments();
   const write = async (index: number): Promise<void> => {
     const payload = new Uint8Array(300);
     const entries = [{ index: logIndex(index), term: term(1), kind: EntryKind.data, payload }];
@@ -59,7 +58,7 @@ async function measure(hasSegments: boolean): Promise<string[]> {
     await volume.hang(hangSeconds);
   }
   stop.abort();
-  return [hasSegments ? 'yes' : 'no', values.hangs, ...(await Promise.all(counts)).map(String)];
+  return [values.hangs, ...(await Promise.all(counts)).map(String)];
 }
 
 /** Repeats a step until the signal aborts, and returns how often it was blocked. */

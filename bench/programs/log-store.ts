@@ -125,18 +125,15 @@ async function measure({ root, directory, load }: Job): Promise<Cost> {
     join(root, 'log-store/index.ts')
   );
   const openedMs = performance.now();
-  const store: Omit<LevelLogStore, 'startSegments'> & {
-    startSegments?(): void;
-    startJournal?(): Promise<void>;
-  } = await module.openLevelLogStore({
+  const store: LevelLogStore & { startSegments?(): void } = await module.openLevelLogStore({
     directory,
     clusterId: 'bench',
     nodeId: nodeId('n1'),
     logger: silentLogger,
   });
   const openMs = performance.now() - openedMs;
+  // The last release, with which this is compared, writes segments only after this call.
   store.startSegments?.();
-  await store.startJournal?.();
   const payload = new Uint8Array(randomBytes(load.entryBytes));
   const before = { cpu: process.cpuUsage(), bytes: writtenBytes(), ms: performance.now() };
   let count = 0;

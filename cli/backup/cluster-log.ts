@@ -114,10 +114,8 @@ async function localSecret(
 }
 
 function settingsOf(leader: NodeStatus | undefined): ServerSettings | null {
-  if (leader?.sharedOptions === undefined) return null;
-  // Version 0.4.0 and earlier report only the shared options.
-  const options = leader.recordedOptions ?? leader.sharedOptions;
-  return { mysqlSeries: seriesOf(leader.mysql.version), options };
+  if (leader?.recordedOptions === undefined) return null;
+  return { mysqlSeries: seriesOf(leader.mysql.version), options: leader.recordedOptions };
 }
 
 /** Sorts followers before the leader, and then by descending commit index. */

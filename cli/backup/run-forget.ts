@@ -39,8 +39,5 @@ export async function runForget(
 async function forgetAt(address: AdminAddress | undefined, target: string): Promise<void> {
   if (address === undefined) throw new Error('it is not ready');
   const question = { body: { target }, timeoutMs: answerTimeoutMs };
-  const response = await askNode(address, '/backup/forget', question);
-  // Version 0.2.0 has no such route.
-  if (response.status === 404) throw new Error('its version forgets a backup only at a restart');
-  await answerOf(response);
+  await answerOf(await askNode(address, '/backup/forget', question));
 }

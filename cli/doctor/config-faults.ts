@@ -73,7 +73,7 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   const { clusterId, node, dataDirectory, mysql } = config;
   const keyFile = isWitness(config) ? null : config.backup?.keyFile;
   const checks = [
-    () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
+    () => checkDataDirectory(dataDirectory, { clusterId, node }),
     ...(keyFile ? [() => readExactPassword(keyFile)] : []),
     ...Object.entries(mysql.options).flatMap(([name, value]) =>
       versions.map((version) => () => checkOption(name, String(value), version)),

@@ -1,6 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import { foundNoTls } from '../../base/tls-acceptor.ts';
 import { HttpClusterLink } from '../../node/admin/client/http-cluster-link.ts';
 import type { PeerReply } from '../../node/cluster/cluster-link.ts';
@@ -9,7 +8,7 @@ import { tooOldError, versionFault } from '../../node/cluster/status/release.ts'
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { accessOfHost } from '../../node/config/own-node.ts';
-import { readIdentity } from '../../node/directory/data-directory.ts';
+import { directoryFormats, readIdentity } from '../../node/directory/data-directory.ts';
 
 const timeoutMs = scaledDeadline(1000);
 

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { wereGtidsReset } from '../../mysql-bridge/consistency/repair/held-gtids.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
@@ -16,7 +15,7 @@ import { optionsText } from '../../node/backup/server-settings.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
-import { checkDataDirectory, formatOf } from '../../node/directory/data-directory.ts';
+import { checkDataDirectory, directoryFormats, readIdentity } from '../../node/directory/data-directory.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
@@ -51,7 +50,7 @@ export async function runRescue(
   const given = readNodeConfig(configFile);
   const config = { ...given, mysql: { ...given.mysql, port, adminPort: port + 1 } };
   const { clusterId, dataDirectory, listen, node } = config;
-  checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node });
+  checkDataDirectory(dataDirectory, { clusterId, node });
   if (!existsSync(dataPath(dataDirectory, 'mysqlData'))) {
     throw new FatalError('CONFIG_INVALID', `${dataDirectory} has no data of a MySQL server`);
   }
@@ -72,7 +71,8 @@ export async function runRescue(
   await server.prepare();
   const mark = await server.rebuildMark();
   refuseDoubts(mark === null ? [] : [doubtOf(mark)], accepted, terminal);
-  if (formatOf(dataDirectory) > directoryFormats.first) await cutBinlog(dataDirectory, terminal);
+  const { first } = directoryFormats;
+  if ((readIdentity(dataDirectory)?.formatVersion ?? first) !== first) await cutBinlog(dataDirectory, terminal);
   const ended = Promise.withResolvers<void>();
   server.onExit(() => ended.resolve());
   await server.start({ ignoresMark: true });

@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { stateFile } from '../../base/state-file.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
@@ -205,7 +204,7 @@ export async function installFounder(
   await rm(directory, { recursive: true, force: true });
   await renewPasswordFiles(config, clock);
   // The other nodes clone this one, also if some member of the new cluster never starts.
-  claimDataDirectory(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
+  claimDataDirectory(dataDirectory, { clusterId, node });
   await syncDirectory(dataDirectory);
 }
 

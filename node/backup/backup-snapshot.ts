@@ -227,7 +227,7 @@ async function* checkedBytes(copy: SnapshotCopy, skipped: number): AsyncGenerato
     start += file.bytes;
     if (from >= file.bytes) continue;
     const sum = { bytes: from, crc32: 0 };
-    // Version 0.2.0 does not check the pages of its snapshots.
+    // A snapshot that version 0.2.0 stored has never had its pages checked.
     const pages = from === 0 ? new PageScanner(file.path) : null;
     for await (const chunk of copy.read(at, from)) {
       const [damaged] = pages?.take(chunk) ?? [];

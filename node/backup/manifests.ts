@@ -35,10 +35,7 @@ const settingsSchema = z.object({
   options: z.record(z.string(), z.string()).readonly(),
 });
 const identitySchema = z.object({
-  /**
-   * Version 0.1.0 began backups in format 1, and they stay in it so that it can still read them.
-   * Format 2 compresses the log.
-   */
+  /** Version 0.1.0 began backups in format 1, and they stay in it. Format 2 compresses the log. */
   version: z.literal([1, 2]),
   /** Empty if `archive.json` was lost without a copy. */
   clusterId: z.string(),
@@ -53,7 +50,7 @@ const identitySchema = z.object({
   /** Oldest first. Version 0.1.0 recorded none. */
   serverSettings: z.array(settingsSchema).readonly().default([]),
   provenAt: time.default(null),
-  /** The transactions that proofs have covered. Version 0.7.0 and earlier drop it. */
+  /** The transactions that proofs have covered. Version 0.7.0 and earlier omit it. */
   provenGtids: z.string().optional(),
   /** Why the last test restore failed; null if it passed, or there was none. */
   proofFailure: z.string().nullable().default(null),

@@ -6,18 +6,27 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { type ReadFile, readAhead, readBlocking } from '../../base/file-reader.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
-import { directoryFormats, isKnownFormat } from '../../base/new-formats.ts';
 import { dataPath } from './layout.ts';
 
-/** The owner of a data directory, which is compared at every start, and its format. */
-export interface DataIdentity {
+/** A version refuses a directory whose format it does not know. A new one has the newest. */
+export const directoryFormats = {
+  /** Version 0.1.0 wrote this format, in which MySQL has synced every commit. */
+  first: 1,
+  newest: 3,
+} as const;
+
+/** The owner of a data directory, which is compared at every start. */
+export interface DirectoryOwner {
+  readonly clusterId: string;
+  readonly node: string;
+}
+
+export interface DataIdentity extends DirectoryOwner {
   /**
    * `retired`: disaster recovery has disabled the directory. No version starts on an unknown
    * format.
    */
   readonly formatVersion: number | 'retired';
-  readonly clusterId: string;
-  readonly node: string;
 }
 
 /**
@@ -33,7 +42,8 @@ export const restartBytesMin: number = 8 * 1024 * 1024;
  * or DATA_FOREIGN if the directory belongs to another cluster or node, in which case nothing is
  * changed.
  */
-export function claimDataDirectory(directory: string, identity: DataIdentity): void {
+export function claimDataDirectory(directory: string, { clusterId, node }: DirectoryOwner): void {
+  const identity = { formatVersion: directoryFormats.newest, clusterId, node };
   try {
     makeDirectory(directory);
   } catch (cause) {
@@ -56,10 +66,10 @@ export function claimDataDirectory(directory: string, identity: DataIdentity): v
 /**
  * Throws FatalError DATA_FOREIGN if the directory belongs to another cluster or node. Only reads.
  */
-export function checkDataDirectory(directory: string, identity: DataIdentity): void {
+export function checkDataDirectory(directory: string, owner: DirectoryOwner): void {
   const found = readIdentity(directory);
   // The data of a retired directory can still be rescued.
-  if (found !== null && found.formatVersion !== 'retired') checkSame(directory, found, identity);
+  if (found !== null && found.formatVersion !== 'retired') checkSame(directory, found, owner);
 }
 
 /** Whether the directory already belongs to some node. */
@@ -95,10 +105,10 @@ function isIdentity(value: unknown): value is DataIdentity {
   );
 }
 
-function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
+function checkSame(directory: string, found: DataIdentity, wanted: DirectoryOwner): void {
   if (found.formatVersion === 'retired') throw retiredError(directory);
   const { first, newest } = directoryFormats;
-  if (!isKnownFormat(found.formatVersion)) {
+  if (!(found.formatVersion >= first && found.formatVersion <= newest)) {
     throw new FatalError(
       'DATA_FOREIGN',
       `${directory} has format ${found.formatVersion}, this version reads ${first} to ${newest}`,
@@ -146,27 +156,24 @@ function freeBytesOf(directory: string): number {
   return spaceOf(statfsSync(directory)).freeBytes;
 }
 
-/** The format of a directory that was claimed. */
-export function formatOf(directory: string): number {
-  const format = readIdentity(directory)?.formatVersion;
-  return isKnownFormat(format) ? format : directoryFormats.first;
-}
-
-/** Makes older versions refuse the directory. This is durable when the promise resolves. */
-export async function raiseFormat(directory: string, formatVersion: number): Promise<void> {
+/**
+ * Gives an older directory the newest format, which the versions that cannot read it refuse. Call
+ * it when the log has opened, and before MySQL starts. This is durable when the promise resolves.
+ */
+export async function raiseFormat(directory: string): Promise<void> {
   const path = dataPath(directory, 'identity');
   await changeInTurn(path, async () => {
     const found = readIdentity(directory, await readAhead([path]));
-    if (found === null) throw new Error(`${path} is missing`);
+    if (found === null || found.formatVersion === directoryFormats.newest) return;
     if (found.formatVersion === 'retired') throw retiredError(directory);
-    await replaceFile(path, identityText({ ...found, formatVersion }));
+    await replaceFile(path, identityText({ ...found, formatVersion: directoryFormats.newest }));
   });
 }
 
 /** Disables the directory permanently. This is durable when the promise resolves. */
 export async function retireDirectory(
   directory: string,
-  { clusterId, node }: Pick<DataIdentity, 'clusterId' | 'node'>,
+  { clusterId, node }: DirectoryOwner,
 ): Promise<void> {
   const path = dataPath(directory, 'identity');
   const text = identityText({ formatVersion: 'retired', clusterId, node });

@@ -19,7 +19,6 @@ test.each([
     const node = disk.reach(directory.path);
     const options = levelOptions(join(node, 'log'));
     await using store = await openLevelLogStore({ ...options, keepsReserve: true });
-    store.startSegments();
     await store.write(batch({ hardState: hardState(1) }));
     await until(() => existsSync(join(node, 'log/reserve/8.spare')), 'the reserve is full');
     disk.fill(0);

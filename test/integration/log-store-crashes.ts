@@ -38,8 +38,6 @@ export interface WriterRun {
 
 export interface CrashPlan {
   readonly seed: number;
-  /** The writer starts segments at this write, if the log has none yet. */
-  readonly segmentsAfter: number;
   readonly crashAfter: number;
   /** Runs while the writer goes on. The writer is killed when it has settled. */
   readonly crash: () => Promise<unknown>;
@@ -51,7 +49,7 @@ export async function runUntilCrash(
   plan: CrashPlan,
 ): Promise<WriterRun & { readonly ending: string }> {
   const script = new URL('./log-store-kill-writer.ts', import.meta.url).pathname;
-  const args = [script, directory, String(plan.seed), String(plan.segmentsAfter)];
+  const args = [script, directory, String(plan.seed)];
   const writer = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = Promise.all([once(writer, 'exit'), text(writer.stderr)]);
   const asked: Asked[] = [];

@@ -9,7 +9,7 @@ import { logIndex, nodeId, type Term, term } from '../../raft/core/types.ts';
 
 // Writes to a log and sometimes compacts it until it is killed, and prints which writes are
 // durable.
-// Usage: node log-store-kill-writer.ts DIRECTORY SEED WRITES_BEFORE_SEGMENTS
+// Usage: node log-store-kill-writer.ts DIRECTORY SEED
 
 /** The payload of an entry, which depends only on its term and index. */
 export function killPayload(entryTerm: number, index: number): Uint8Array {
@@ -17,7 +17,7 @@ export function killPayload(entryTerm: number, index: number): Uint8Array {
   return new Uint8Array(size).fill((index * 7 + entryTerm * 13) & 0xff);
 }
 
-async function writeForEver(directory: string, seed: number, segmentsAfter: number): Promise<void> {
+async function writeForEver(directory: string, seed: number): Promise<void> {
   const random = new SeededRandom(seed);
   const store = await openLevelLogStore({
     directory,
@@ -39,8 +39,7 @@ async function writeForEver(directory: string, seed: number, segmentsAfter: numb
   /** Term of each entry, as far as it was written by this process. */
   const terms = new Map<number, Term>();
   let waiting = 0;
-  for (let writes = 0; ; writes += 1) {
-    if (writes === segmentsAfter) store.startSegments();
+  for (;;) {
     const { truncates, from } = drawFrom(random, { first, last });
     if (truncates || random.below(0, 30) === 0) current = term(current + 1);
     const count = random.below(0, 16);
@@ -107,9 +106,9 @@ function drawSnapshot(
   return { last: { term: last, index: logIndex(index) }, membership: null };
 }
 
-const [path, seedText, segmentsText] = process.argv.slice(2);
+const [path, seedText] = process.argv.slice(2);
 if (import.meta.main && path !== undefined) {
   // Save the compile cache now, because a killed process never writes it.
   flushCompileCache();
-  await writeForEver(path, Number(seedText), Number(segmentsText));
+  await writeForEver(path, Number(seedText));
 }

@@ -5,7 +5,7 @@ import { temporaryDirectory } from '../log-store/support.ts';
 import { checkLog, emptyLog, runUntilCrash } from './log-store-crashes.ts';
 
 // Nothing that was reported durable is missing after `kill -9` (HAZARDS N3, R1, I7, I8). Each
-// writer goes on with the log of the one before it. The first ones keep the earlier format.
+// writer goes on with the log of the one before it.
 
 /** Each costs the start of a process; LOG_STORE_KILLS=200 is the long form. */
 const kills = Number(process.env['LOG_STORE_KILLS'] ?? 60);
@@ -20,7 +20,6 @@ test(`a log killed ${kills} times holds all that was reported durable (seed ${se
   for (let round = 0; round < kills; round += 1) {
     const run = await runUntilCrash(directory.path, {
       seed: random.below(1, 1e9),
-      segmentsAfter: round < kills / 3 ? Number.POSITIVE_INFINITY : 10,
       crashAfter: random.below(0, 40),
       // Kill the writer between two reports, rather than exactly at one.
       crash: () => delay(random.below(0, 3)),

@@ -2,6 +2,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { openLevelLogStore } from '../../log-store/index.ts';
+import type { LogBatch } from '../../raft/log-store.ts';
+import { writeLevelLog } from '../log-store/migration/level-log.ts';
 import { batch, entry, levelOptions, temporaryDirectory } from '../log-store/support.ts';
 import type { OpenCost } from './log-store-opener.ts';
 
@@ -39,16 +41,20 @@ async function openInProcess(directory: string): Promise<OpenCost> {
   return JSON.parse(stdout) as OpenCost;
 }
 
+/** An open migrates the log in LevelDB. */
 async function buildLog(directory: string, length: number, format: string): Promise<void> {
-  const store = await openLevelLogStore(levelOptions(directory));
-  if (format === 'segments') store.startSegments();
+  if (format === 'LevelDB') return await writeLevelLog(directory, batchesOf(length));
+  await using store = await openLevelLogStore(levelOptions(directory));
+  for (const one of batchesOf(length)) await store.write(one);
+}
+
+function* batchesOf(length: number): Generator<LogBatch> {
   const payload = new Uint8Array(200).map((_byte, index) => index * 31);
   const batchLength = 5000;
   for (let first = 1; first <= length; first += batchLength) {
     const entries = Array.from({ length: batchLength }, (_, offset) =>
       entry(first + offset, 1 + Math.floor(first / 50_000), payload),
     );
-    await store.write(batch({ entries }));
+    yield batch({ entries });
   }
-  await store.close();
 }

@@ -1,4 +1,4 @@
-import { openLevelLogStore } from '../../log-store/index.ts';
+import { openReadOnlyLog } from '../../log-store/index.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import { levelOptions } from '../log-store/support.ts';
 import { memoryOf } from '../support/process-memory.ts';
@@ -17,7 +17,7 @@ const mebibyte = 1024 * 1024;
 const pieceRecords = 256;
 
 const [directory = '', rounds = ''] = process.argv.slice(2);
-const store = await openLevelLogStore(levelOptions(directory));
+await using store = await openReadOnlyLog(levelOptions(directory));
 const { lastIndex } = store.opened;
 await readAll();
 const nativeMiBBefore = nativeMiB();
@@ -25,7 +25,6 @@ let records = 0;
 for (let round = 0; round < Number(rounds); round += 1) records += await readAll();
 const cost: RereadCost = { records, nativeMiB: nativeMiB(), nativeMiBBefore };
 process.stdout.write(JSON.stringify(cost));
-await store.close();
 
 async function readAll(): Promise<number> {
   let count = 0;

@@ -82,16 +82,13 @@ export async function openSite(): Promise<Site> {
   const states = new Map<NodeId, TextState>();
   const stores = new Map<NodeId, FileSnapshots>();
   const cluster = await RaftCluster.start({
-    openStore: async (id) => {
-      const store = await openLevelLogStore({
+    openStore: (id) =>
+      openLevelLogStore({
         directory: join(directory.path, id, 'log'),
         clusterId: 'test',
         nodeId: id,
         logger: silentLogger,
-      });
-      store.startSegments();
-      return store;
-    },
+      }),
     openSnapshots: (id) => {
       const state = new TextState();
       const store = new FileSnapshots(join(directory.path, id), (meta, text) =>

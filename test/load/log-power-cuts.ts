@@ -34,8 +34,6 @@ try {
     const crashAfter = random.below(1, 60);
     const run = await runUntilCrash(log, {
       seed: random.below(1, 1e9),
-      // A cut takes a few writes to arrive.
-      segmentsAfter: crashAfter + random.below(0, 16),
       crashAfter,
       crash: () => volume.losePower(),
     });

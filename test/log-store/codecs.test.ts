@@ -1,19 +1,20 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../base/bytes.ts';
-import { entryKey, entryKeyIndex } from '../../log-store/keys.ts';
+import { frame, frameKind, unframe } from '../../log-store/frame-codec.ts';
 import {
   decodeDurableMark,
   decodeIdentity,
-  decodeState,
-  decodeTermRun,
   durableMarkLength,
   encodeDurableMark,
   encodeIdentity,
-  encodeState,
-  encodeTermRun,
   membershipIndexesMax,
+  readState,
+  readTermRun,
+  writeState,
+  writeTermRun,
 } from '../../log-store/meta-codec.ts';
+import { entryKey, entryKeyIndex } from '../../log-store/migration/level-keys.ts';
 import { decodeRecord, encodeRecord } from '../../log-store/record-codec.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
@@ -79,7 +80,6 @@ test('records of state, identity, term and mark give back what was put in', asyn
     firstIndex: indexes,
     lastIndex: indexes,
     lastChecksum: checksums,
-    recheckFrom: indexes,
     membershipIndexes: fc.array(indexes, { maxLength: membershipIndexesMax }),
   });
   const text = fc.string({ unit: 'grapheme', maxLength: 40 });
@@ -88,13 +88,15 @@ test('records of state, identity, term and mark give back what was put in', asyn
   const marks = fc.record({ sequence: integers, term: terms, lastIndex: indexes });
   await fc.assert(
     fc.property(states, identities, runs, marks, (state, identity, run, mark) => {
-      expect(decodeState(encodeState(state))).toEqual(state);
+      const framedState = frame(frameKind.state, (body) => writeState(body, state));
+      expect(unframe(framedState, frameKind.state, readState)).toEqual(state);
       expect(decodeIdentity(encodeIdentity(identity))).toEqual(identity);
-      expect(decodeTermRun(encodeTermRun(run))).toEqual(run);
+      const framedRun = frame(frameKind.termRun, (body) => writeTermRun(body, run));
+      expect(unframe(framedRun, frameKind.termRun, readTermRun)).toEqual(run);
       expect(decodeDurableMark(encodeDurableMark(mark))).toEqual(mark);
       expect(encodeDurableMark(mark).length).toBe(durableMarkLength);
       // One kind is not taken for another.
-      expect(decodeTermRun(encodeDurableMark(mark))).toBeNull();
+      expect(decodeDurableMark(framedRun)).toBeNull();
     }),
   );
 });

@@ -3,12 +3,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { defaultEngineOptions, openEngine } from '../../log-store/engine.ts';
 import { openLevelLogStore } from '../../log-store/index.ts';
-import { identityKey, stateKey } from '../../log-store/keys.ts';
-import { LevelLogStore } from '../../log-store/level-log-store.ts';
-import { encodeIdentity, formatVersions } from '../../log-store/meta-codec.ts';
-import { openFiles } from '../../log-store/open-files.ts';
+import { checkpointKey, identityKey } from '../../log-store/keys.ts';
+import { encodeIdentity, logFormat, logFormatMin } from '../../log-store/meta-codec.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { describeLogStore } from './conformance.ts';
+import { SegmentSite, segmentPath, sizesOf } from './segment-site.ts';
 import {
   batch,
   entries,
@@ -70,8 +69,8 @@ async function setFormatVersion(directory: string, version: number): Promise<voi
 }
 
 test.each([
-  ['a later', formatVersions.withSegments + 1],
-  ['an earlier', formatVersions.plain - 1],
+  ['a later', logFormat + 1],
+  ['an earlier', logFormatMin - 1],
 ])('a log of %s format is refused and stays as it is', async (_case, version) => {
   await using directory = await temporaryDirectory();
   const store = await openLevelLogStore(levelOptions(directory.path));
@@ -86,10 +85,10 @@ test.each([
     code: 'DATA_FOREIGN',
     exitStatus: 12,
     message: expect.stringContaining(
-      `has log format ${version}, this program has ${formatVersions.withSegments}`,
+      `has log format ${version}, this program has ${logFormat}`,
     ),
   });
-  await setFormatVersion(directory.path, formatVersions.plain);
+  await setFormatVersion(directory.path, logFormat);
   await using again = await openLevelLogStore(levelOptions(directory.path));
   expect(again.opened).toMatchObject({ firstIndex: 5, lastIndex: 9 });
 });
@@ -100,9 +99,9 @@ test('an unknown format is reported as such, even if the state cannot be read', 
   await store.close();
   const engineDirectory = join(directory.path, 'level');
   const engine = await openEngine(engineDirectory, { ...defaultEngineOptions, mayCreate: false });
-  await engine.put(stateKey, new Uint8Array([9, 9, 9]));
+  await engine.put(checkpointKey, new Uint8Array([9, 9, 9]));
   await engine.close();
-  await setFormatVersion(directory.path, formatVersions.withSegments + 1);
+  await setFormatVersion(directory.path, logFormat + 1);
 
   const foreign = await rejection(openLevelLogStore(levelOptions(directory.path)));
 
@@ -134,25 +133,28 @@ test.each([
   ['IO error: 000012.log: No space left on device', 'DISK_FULL'],
   ['IO error: 000012.log: Input/output error', 'LOG_STORE_FAILED'],
 ])('when the engine says "%s" the store ends as %s (R17)', async (message, code) => {
+  await using site = await SegmentSite.create(sizesOf(4096, 300));
+  site.beforeEngineWrite = () => Promise.reject(new Error(message));
+
+  await site.store.write(batch({ entries: entries(1, 9) }));
+
+  expect(await site.failure.promise).toMatchObject({ code });
+  const later = site.store.write(batch({ hardState: hardState(9) }));
+  expect(await rejection(later)).toMatchObject({ code: 'LOG_STORE_FAILED' });
+  expect(await rejection(readAll(site.store, 1, 1))).toMatchObject({ code: 'LOG_STORE_FAILED' });
+});
+
+test('a batch that the disk refuses fails with those that wait for it, and ends the store (R17)', async () => {
   await using directory = await temporaryDirectory();
-  const options = levelOptions(directory.path);
-  const engineOptions = { blockBytes: 4096, writeBufferBytes: 1024 * 1024 };
-  const files = await openFiles({ ...options, engineOptions });
-  await using store = await LevelLogStore.open({
-    ...options,
-    files,
-    engineOptions,
-    clock: { monotonicMs: () => 0, wallMs: () => 0, delay: async () => {}, every: () => () => {} },
-  });
+  const options = { ...levelOptions(directory.path), segmentSizes: sizesOf(1, 1e9) };
+  await using store = await openLevelLogStore(options);
   await store.write(batch({ entries: entries(1, 2) }));
-  Object.assign(files.engine, { batch: () => Promise.reject(new Error(message)) });
+  await mkdir(segmentPath(directory.path, 2));
 
   const failed = store.write(batch({ entries: entries(3, 3) }));
   const waiting = store.write(batch({ entries: entries(4, 4) }));
 
-  expect(await rejection(failed)).toMatchObject({ code });
-  expect(await rejection(waiting)).toMatchObject({ code });
-  const later = store.write(batch({ hardState: hardState(9) }));
-  expect(await rejection(later)).toMatchObject({ code: 'LOG_STORE_FAILED' });
+  expect(await rejection(failed)).toMatchObject({ code: 'LOG_STORE_FAILED' });
+  expect(await rejection(waiting)).toMatchObject({ code: 'LOG_STORE_FAILED' });
   expect(await rejection(readAll(store, 1, 1))).toMatchObject({ code: 'LOG_STORE_FAILED' });
 });

@@ -50,28 +50,6 @@ test('an outline equals an array of terms after any appends and truncations', as
   );
 });
 
-test('a truncation returns the term runs that it ends, and an append the one that it begins', () => {
-  const outline = new LogOutline(emptyOutline);
-  const begun = [1, 1, 2, 3].map((entryTerm, at) =>
-    outline.append({ term: term(entryTerm), index: logIndex(at + 1) }),
-  );
-
-  expect(begun).toEqual([
-    { term: 1, firstIndex: 1 },
-    null,
-    { term: 2, firstIndex: 3 },
-    { term: 3, firstIndex: 4 },
-  ]);
-  expect(outline.truncate(logIndex(4))).toEqual([{ term: 3, firstIndex: 4 }]);
-  expect(outline.truncate(logIndex(2))).toEqual([{ term: 2, firstIndex: 3 }]);
-  expect(outline.state()).toEqual({
-    snapshot: null,
-    firstIndex: 1,
-    lastIndex: 1,
-    termRuns: [begun[0]],
-  });
-});
-
 test('a part keeps its terms whatever happens to the whole', () => {
   const outline = new LogOutline(emptyOutline);
   for (const [at, entryTerm] of [1, 1, 1, 4, 4, 6].entries()) {

@@ -36,22 +36,19 @@ export class SegmentSite implements AsyncDisposable {
 
   /** Its first batch is a vote, and begins the first segment. */
   static async create(segmentSizes: SegmentSizes = defaultSegmentSizes): Promise<SegmentSite> {
-    const site = await SegmentSite.withoutSegments(segmentSizes);
-    site.store.startSegments();
-    await site.store.write(batch({ hardState: hardState(1) }));
-    return site;
-  }
-
-  static async withoutSegments(segmentSizes = defaultSegmentSizes): Promise<SegmentSite> {
     const site = new SegmentSite();
     site.path = site.#closers.use(await temporaryDirectory()).path;
     const options = { ...levelOptions(site.path), engineOptions: defaultEngineOptions };
-    const files = await openFiles(options);
+    const files = await openFiles(options, async ({ recoverSegments }) => {
+      const log = await recoverSegments();
+      return { log, state: log.contents.state };
+    });
     site.#intercept(files.engine);
     const around = { clock: new SystemClock(), onFailure: site.failure.resolve };
     site.store = site.#closers.use(
       await LevelLogStore.open({ ...options, ...around, files, segmentSizes }),
     );
+    await site.store.write(batch({ hardState: hardState(1) }));
     return site;
   }
 

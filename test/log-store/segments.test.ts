@@ -1,10 +1,7 @@
 import { cp, readFile, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../base/random.ts';
 import { openLevelLogStore } from '../../log-store/index.ts';
-import { allKeys, identityKey } from '../../log-store/keys.ts';
-import { decodeIdentity, formatVersions } from '../../log-store/meta-codec.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { eventually } from '../support/eventually.ts';
 import { describeLogStore } from './conformance.ts';
@@ -25,27 +22,14 @@ import {
 const kibibyte = 1024;
 const never = Number.POSITIVE_INFINITY;
 
-describeLogStore('LevelLogStore with segments', () => fixtureWithSegments(0));
-describeLogStore('LevelLogStore that begins segments at its second start', () =>
-  fixtureWithSegments(1),
-);
-
-async function fixtureWithSegments(earlierOpens: number) {
+describeLogStore('LevelLogStore with small segments', async () => {
   const directory = await temporaryDirectory();
-  let opens = 0;
+  const options = { ...levelOptions(directory.path), segmentSizes: sizesOf(400, 700) };
   return {
-    open: async () => {
-      const store = await openLevelLogStore({
-        ...levelOptions(directory.path),
-        segmentSizes: sizesOf(400, 700),
-      });
-      if (opens >= earlierOpens) store.startSegments();
-      opens += 1;
-      return store;
-    },
+    open: () => openLevelLogStore(options),
     [Symbol.asyncDispose]: () => directory[Symbol.asyncDispose](),
   };
-}
+});
 
 test('batches after the checkpoint are there after a crash, with term and vote', async () => {
   await using site = await SegmentSite.create(sizesOf(200, never));
@@ -85,7 +69,6 @@ test.each([1, 2, 3])(
     let store = await openLevelLogStore(options);
     let [first, term, held] = [1, 1, [] as Entry[]];
     for (let step = 0; step < 150; step += 1) {
-      if (step === 10) store.startSegments();
       const kind =
         held.length === 0
           ? 'append'
@@ -109,7 +92,6 @@ test.each([1, 2, 3])(
       } else {
         await store.close();
         store = await openLevelLogStore(options);
-        if (step > 10) store.startSegments();
       }
       const from = random.below(0, held.length + 1);
       const found = await readAll(store, first + from, first + held.length - 1);
@@ -132,7 +114,7 @@ test('large entries are written once, and LevelDB gets none of them', async () =
 
   const numbers = await segmentNumbers(site.path);
   const sizes = await Promise.all(numbers.map((number) => stat(segmentPath(site.path, number))));
-  const values = await withEngine(site.path, (engine) => engine.values(allKeys).all());
+  const values = await withEngine(site.path, (engine) => engine.values().all());
 
   expect(sizes.reduce((sum, { size }) => sum + size, 0) / (20 * bytes)).toBeCloseTo(1, 3);
   expect(Buffer.concat(values).length).toBeLessThan(kibibyte);
@@ -161,7 +143,7 @@ test('a compaction removes whole files and their indexes, and only those that it
   expect(await segmentNumbers(site.path)).toEqual([6, 7, 8]);
   expect(await readAll(site.store, 5, 6)).toEqual(entries(5, 6));
   await site.store.close();
-  const keys = await withEngine(site.path, (engine) => engine.keys(allKeys).all());
+  const keys = await withEngine(site.path, (engine) => engine.keys().all());
   expect(keys.filter(([kind]) => kind === 0x60).map((key) => key.at(-1))).toEqual([6, 7]);
 });
 
@@ -182,28 +164,15 @@ test('no file is removed before the checkpoint is durable, and the next start re
   expect(await readAll(store, store.opened.firstIndex, 7)).toEqual(entries(5, 7));
 });
 
-test('the size of the log after an entry counts both LevelDB and the segments', async () => {
-  await using directory = await temporaryDirectory();
-  const large = (index: number) =>
-    batch({ entries: [entry(index, 1, new Uint8Array(100 * kibibyte))] });
-  const before = await openLevelLogStore(levelOptions(directory.path));
-  for (let index = 1; index <= 10; index += 1) await before.write(large(index));
-  await before.close();
-  await using store = await openLevelLogStore({
-    ...levelOptions(directory.path),
-    segmentSizes: sizesOf(450 * kibibyte, never),
-  });
-  store.startSegments();
-  for (let index = 11; index <= 30; index += 1) await store.write(large(index));
+test('the size of the log after an entry counts the later segments too', async () => {
+  await using site = await SegmentSite.create(sizesOf(450 * kibibyte, never));
+  const payload = new Uint8Array(100 * kibibyte);
+  for (let index = 1; index <= 30; index += 1)
+    await site.store.write(batch({ entries: [entry(index, 1, payload)] }));
 
-  const sizes = await Promise.all([0, 5, 10, 13, 29, 30].map((index) => store.bytesAfter(index)));
+  const sizes = await Promise.all([0, 10, 13, 29, 30].map((index) => site.store.bytesAfter(index)));
 
-  const [all = 0, half = 0, ...inSegments] = sizes.map((bytes) =>
-    Math.round(bytes / (100 * kibibyte)),
-  );
-  expect(inSegments).toEqual([20, 17, 1, 0]);
-  // LevelDB's estimate leaves out the last block of a table.
-  expect([all, half]).toEqual([29, 24]);
+  expect(sizes.map((bytes) => Math.round(bytes / payload.length))).toEqual([30, 20, 17, 1, 0]);
 });
 
 test('a full disk at a checkpoint ends the store, and what was durable stays', async () => {
@@ -256,42 +225,3 @@ test('the batches of another log are not replayed', async () => {
   expect(store.opened.lastIndex).toBe(0);
 });
 
-test('a log keeps its format until startSegments is called', async () => {
-  await using directory = await temporaryDirectory();
-  const formats: unknown[] = [];
-  for (const usesSegments of [false, true]) {
-    const store = await openLevelLogStore(levelOptions(directory.path));
-    if (usesSegments) store.startSegments();
-    await store.write(batch({ hardState: hardState(1) }));
-    await store.close();
-    const identity = await withEngine(directory.path, (engine) => engine.get(identityKey));
-    formats.push(decodeIdentity(identity)?.formatVersion);
-  }
-
-  expect(formats).toEqual([formatVersions.plain, formatVersions.withSegments]);
-});
-
-test.each(['before', 'after'])(
-  'a crash just %s the change of format loses nothing',
-  async (when) => {
-    await using site = await SegmentSite.withoutSegments();
-    await site.store.write(batch({ hardState: hardState(3, 'n2'), entries: entries(1, 5) }));
-    let path = '';
-    site.beforeEngineWrite = async () => {
-      path ||= await site.copy();
-    };
-    site.store.startSegments();
-    await site.store.write(batch({ entries: entries(6, 6) }));
-    if (when === 'after')
-      await cp(join(site.path, 'level'), join(path, 'level'), { recursive: true });
-
-    const store = await openLevelLogStore(levelOptions(path));
-    expect(store.opened).toMatchObject({ hardState: hardState(3, 'n2'), lastIndex: 5 });
-    store.startSegments();
-    await store.write(batch({ truncateFrom: 5, entries: entries(5, 7, 3) }));
-    await store.close();
-
-    await using again = await openLevelLogStore(levelOptions(path));
-    expect(await readAll(again, 1, 7)).toEqual([...entries(1, 4), ...entries(5, 7, 3)]);
-  },
-);

@@ -35,7 +35,7 @@ function fragments(number: number): readonly [Uint8Array, Uint8Array] {
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'binraft-salvage-'));
-  claimDataDirectory(join(directory, 'data'), { formatVersion: 1, clusterId: 'old', node: 'n1' });
+  claimDataDirectory(join(directory, 'data'), { clusterId: 'old', node: 'n1' });
   await using store = await openLevelLogStore({
     directory: join(directory, 'data', 'log'),
     clusterId: 'old',

@@ -86,7 +86,6 @@ export class SimLogStore implements LogStore {
     };
     const log: RepairableLog = {
       outline,
-      repairableFrom: () => outline.firstIndex,
       peek: (range) => this.#peek(range),
       restore: async (entry) => {
         await this.#passes(this.#disk.drawWriteUs());

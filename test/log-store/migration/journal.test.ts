@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs';
 import { open, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ByteWriter, concatBytes } from '../../base/bytes.ts';
-import { crc32c } from '../../base/crc32c.ts';
-import { frame, frameKind } from '../../log-store/frame-codec.ts';
-import { openLevelLogStore } from '../../log-store/index.ts';
-import { allKeys, entryKey, identityKey, journalKey, stateKey } from '../../log-store/keys.ts';
-import { encodeIdentity, formatVersions } from '../../log-store/meta-codec.ts';
-import { logIndex } from '../../raft/core/types.ts';
+import { ByteWriter, concatBytes } from '../../../base/bytes.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import { frame, frameKind } from '../../../log-store/frame-codec.ts';
+import { openLevelLogStore } from '../../../log-store/index.ts';
+import { identityKey } from '../../../log-store/keys.ts';
+import { encodeIdentity } from '../../../log-store/meta-codec.ts';
+import { journalKey } from '../../../log-store/migration/level-keys.ts';
 import {
   batch,
   entries,
@@ -18,9 +18,10 @@ import {
   rejection,
   temporaryDirectory,
   withEngine,
-} from './support.ts';
+} from '../support.ts';
+import { type LevelBatch, levelBatches, writeLevelLog, writeMark } from './level-log.ts';
 
-// Version 0.2.0 wrote a journal, which this version only reads. `e2e/released-data` opens one that
+// Version 0.2.0 wrote a journal, which this version only reads. `released-logs` opens one that
 // the release itself has written.
 
 const blockBytes = 4096;
@@ -36,25 +37,9 @@ test('batches that are only in the journal are there after a crash, with term an
   expect(await readAll(store, 1, 4)).toEqual(entries(1, 4));
 });
 
-test('the journal is kept for a downgrade, and its frames do not undo later writes', async () => {
+test('the journal is removed by the migration', async () => {
   await using directory = await crashedLog();
   const before = await openLevelLogStore(levelOptions(directory.path));
-  await before.write(batch({ truncateFrom: 3, entries: entries(3, 3, 2) }));
-  await before.close();
-
-  await using store = await openLevelLogStore(levelOptions(directory.path));
-
-  expect(existsSync(join(directory.path, 'journal'))).toBe(true);
-  expect(await readAll(store, 1, store.opened.lastIndex)).toEqual([
-    ...entries(1, 2),
-    ...entries(3, 3, 2),
-  ]);
-});
-
-test('the journal is removed when segments begin', async () => {
-  await using directory = await crashedLog();
-  const before = await openLevelLogStore(levelOptions(directory.path));
-  before.startSegments();
   await before.write(batch({ entries: entries(5, 5) }));
   await before.close();
 
@@ -109,30 +94,16 @@ async function crashedLog({ isLastReported = true, frameSalt = salt } = {}) {
   const directory = await temporaryDirectory();
   const { path } = directory;
   const journal = new Uint8Array(journalBytes);
-  let first: [Uint8Array, Uint8Array][] = [];
-  let marks: Buffer = Buffer.alloc(0);
-  for (const one of entries(1, 4)) {
-    const store = await openLevelLogStore(levelOptions(path));
-    await store.write(
-      batch({ hardState: hardState(1, one.index > 2 ? 'n3' : null), entries: [one] }),
-    );
-    await store.close();
-    await using file = await open(join(path, 'durable-mark'));
-    if (one.index < 4 || isLastReported) marks = await file.readFile();
-    await withEngine(path, async (engine) => {
-      const keys = [entryKey(logIndex(one.index)), stateKey];
-      if (one.index === 1) first = await engine.iterator(allKeys).all();
-      else
-        journal.set(
-          encodeFrame(one.index, keys, await engine.getMany(keys), frameSalt),
-          (one.index - 2) * blockBytes,
-        );
-    });
+  const batches = entries(1, 4).map((one) =>
+    batch({ hardState: hardState(1, one.index > 2 ? 'n3' : null), entries: [one] }),
+  );
+  await writeLevelLog(path, batches.slice(0, 1));
+  for (const [at, later] of [...levelBatches(batches)].slice(1).entries()) {
+    journal.set(encodeFrame(later, frameSalt), at * blockBytes);
+    if (at < 2 || isLastReported) await writeMark(path, later.state);
   }
   await withEngine(path, async (engine) => {
-    const identity = { ...levelOptions(path), formatVersion: formatVersions.withJournal };
-    await engine.clear();
-    for (const [key, value] of first) await engine.put(key, value);
+    const identity = { ...levelOptions(path), formatVersion: 4 };
     await engine.put(identityKey, encodeIdentity(identity));
     await engine.put(
       journalKey,
@@ -140,24 +111,16 @@ async function crashedLog({ isLastReported = true, frameSalt = salt } = {}) {
     );
   });
   await writeFile(join(path, 'journal'), journal);
-  await writeFile(join(path, 'durable-mark'), marks);
   return directory;
 }
 
-function encodeFrame(
-  sequence: number,
-  keys: Uint8Array[],
-  values: Uint8Array[],
-  from: number,
-): Uint8Array {
+function encodeFrame({ state, operations: writes }: LevelBatch, from: number): Uint8Array {
   const operations = new ByteWriter();
-  for (const [at, key] of keys.entries()) {
-    const value = values[at] ?? new Uint8Array(0);
+  for (const { key, value } of writes.filter((one) => one.type === 'put'))
     operations.u8(key.length).u32(value.length).bytes(key).bytes(value);
-  }
   const rest = new ByteWriter()
     .u32(16 + operations.length)
-    .u64(BigInt(sequence))
+    .u64(BigInt(state.sequence))
     .bytes(operations.finish())
     .finish();
   return concatBytes([new ByteWriter().u32(crc32c(rest, from)).finish(), rest]);
