@@ -2,41 +2,35 @@ import { describe, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { testInstallation } from '../support/mysql-server.ts';
-import { figuresOf, provideData, releases } from '../support/released-data.ts';
+import { figuresOf, fullArchives, provideData, releases } from '../support/released-data.ts';
 import { runCommand } from '../support/run-command.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-// This version starts on the data directories that each release wrote.
+// This version starts on the data directories that each release wrote. The committed ones lack
+// MySQL's files, so each node applies its whole log to an empty server.
 
 const basePort = basePortOf('released-data');
-const { version } = await testInstallation();
-// On MySQL 8.4, the first start of 0.1.0a fails at random, with error 1524 for the account `app`.
-const writers = Object.values(releases).filter(
-  (release) => !(release === releases['0.1.0a'] && version.startsWith('8.4.')),
-);
+/** Without MySQL's files, `stopped` is only an earlier state of the same log. */
+const kinds = fullArchives === null ? (['killed'] as const) : (['stopped', 'killed'] as const);
 
-describe.each(writers)('release $version', (release) => {
-  test.each(['stopped', 'killed'] as const)(
-    'every node serves all the data of a cluster that was %s',
-    async (kind) => {
-      using directory = temporaryDirectory();
-      const target = { directory: directory.path, basePort };
-      const expected = await provideData(release, { kind, ...target });
+describe.each(releases)('release $version', (release) => {
+  test.each(kinds)('every node serves all the data of a cluster that was %s', async (kind) => {
+    using directory = temporaryDirectory();
+    const target = { directory: directory.path, basePort };
+    await provideData(release, kind, target);
 
-      await using cluster = await BinraftCluster.start({
-        ...target,
-        isFirstStart: true,
-        isPatient: true,
-      });
+    await using cluster = await BinraftCluster.start({
+      ...target,
+      isFirstStart: true,
+      isPatient: true,
+    });
 
-      for (const { node, mysql, ports } of await cluster.settled()) {
-        const ownServer = mysql.role === 'primary' ? ports.readWrite : ports.readOnly;
-        await using app = await connectApp(cluster, ownServer);
-        expect(await figuresOf(app), node).toEqual(expected);
-      }
-      const check = await runCommand(['check', '--admin', String(cluster.node('n1').adminPort)]);
-      expect(check.status, check.output).toBe(0);
-    },
-  );
+    for (const { node, mysql, ports } of await cluster.settled()) {
+      const ownServer = mysql.role === 'primary' ? ports.readWrite : ports.readOnly;
+      await using app = await connectApp(cluster, ownServer);
+      expect(await figuresOf(app), node).toEqual(release.figures[kind]);
+    }
+    const check = await runCommand(['check', '--admin', String(cluster.node('n1').adminPort)]);
+    expect(check.status, check.output).toBe(0);
+  });
 });

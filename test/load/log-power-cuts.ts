@@ -1,14 +1,13 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '../../base/random.ts';
-import { renderTable } from '../../cli/text/table.ts';
 import { checkLog, emptyLog, runUntilCrash } from '../integration/log-store-crashes.ts';
 import { restartWithOwnMounts, Volume } from '../support/volume.ts';
 
-// Cuts the power under a log store while it writes, changes its format, begins segments and removes
-// them. After each cut it must hold all that it had reported durable. Needs root and ext4.
+// Cuts the power under a log store while it writes, begins segments and removes them. After each
+// cut it must hold all that it had reported durable. Needs root and ext4.
 // `node test/load/log-power-cuts.ts [--cuts 150] [--seed 1]`
 
 const { values } = parseArgs({
@@ -20,12 +19,11 @@ const { values } = parseArgs({
 });
 if (!values.inside) restartWithOwnMounts();
 
-/** Then another log begins in the earlier format. */
+/** Then another log begins. */
 const cutsPerLog = 3;
 const random = new SeededRandom(Number(values.seed));
 const directory = mkdtempSync(join(tmpdir(), 'binraft-log-cuts-'));
 const volume = await Volume.create(join(directory, 'disk'), 512 * 1024 * 1024);
-const stages: string[] = [];
 try {
   let expected = emptyLog;
   for (let cut = 0; cut < Number(values.cuts); cut += 1) {
@@ -39,21 +37,10 @@ try {
     });
     await volume.unmount();
     await volume.mount();
-    stages.push(stageOf(join(log, 'segments')));
     expected = await checkLog(log, expected, run);
   }
 } finally {
   await volume.unmount();
   rmSync(directory, { recursive: true });
 }
-const rows = [...Map.groupBy(stages.toSorted(), (stage) => stage)].map(([stage, all]) => [
-  stage,
-  String(all.length),
-]);
-process.stdout.write(`${renderTable(['the power was cut', 'times'], rows, { colours: false })}\n`);
-process.stdout.write('After each cut, the log held all that it had reported durable.\n');
-
-function stageOf(segments: string): string {
-  if (!existsSync(segments)) return 'before the change of format';
-  return readdirSync(segments).length === 0 ? 'during the change of format' : 'with segments';
-}
+process.stdout.write(`After ${values.cuts} cuts, the log held all that it had reported durable.\n`);

@@ -16,6 +16,7 @@ import {
 } from '../../log-store/meta-codec.ts';
 import { entryKey, entryKeyIndex } from '../../log-store/migration/level-keys.ts';
 import { decodeRecord, encodeRecord } from '../../log-store/record-codec.ts';
+import { decodeCheckpoint, decodeSegment } from '../../log-store/segments/checkpoint-codec.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { anyShare } from '../support/any-share.ts';
@@ -63,7 +64,7 @@ test('no input makes a decoder throw', async () => {
   await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       expect(decodeRecord(bytes, logIndex(1)).kind).toBe('damaged');
-      for (const decode of [decodeState, decodeIdentity, decodeTermRun, decodeDurableMark]) {
+      for (const decode of [decodeCheckpoint, decodeIdentity, decodeSegment, decodeDurableMark]) {
         expect(decode(bytes)).toBeNull();
       }
     }),

@@ -2,10 +2,10 @@ import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { replaceFileSync } from '../../../base/durable-files.ts';
-import { claimDataDirectory } from '../../../node/directory/data-directory.ts';
+import { claimDataDirectory, raiseFormat, readIdentity } from '../../../node/directory/data-directory.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const identity = { formatVersion: 1, clusterId: '12345678', node: 'n1' } as const;
+const identity = { formatVersion: 3, clusterId: '12345678', node: 'n1' } as const;
 const isRoot = process.getuid?.() === 0;
 
 test('a data directory can be claimed repeatedly, and contains only its identity', () => {
@@ -31,6 +31,16 @@ test.each([
   );
   expect(readdirSync(directory.path)).toEqual(['node.json']);
   expect(readFileSync(join(directory.path, 'node.json'), 'utf8')).toBe(text);
+});
+
+test.each([1, 2])('a directory keeps format %i until it is raised', async (formatVersion) => {
+  using directory = temporaryDirectory();
+  writeFileSync(join(directory.path, 'node.json'), JSON.stringify({ ...identity, formatVersion }));
+
+  claimDataDirectory(directory.path, identity);
+  expect(readIdentity(directory.path)).toEqual({ ...identity, formatVersion });
+  await raiseFormat(directory.path);
+  expect(readIdentity(directory.path)).toEqual(identity);
 });
 
 test.each([['not JSON'], ['null'], ['{}'], ['[]'], ['']])(
