@@ -73,10 +73,6 @@ function forwardingView({ nodes }: ClusterStatus, members: readonly MemberConfig
   return {
     readWrite: remote(primary, 'forwardReadWritePort'),
     readOnly: remote(replica, 'forwardReadOnlyPort'),
-    // Version 0.1.0a has no TLS between nodes, and does not report this field.
-    plainNodes: statuses
-      .filter(({ isTlsRequired }) => isTlsRequired === undefined)
-      .map(({ node }) => nodeId(node)),
   };
 }
 

@@ -12,7 +12,7 @@ import { stageText } from './status/stage-text.ts';
 import { buildDeclared } from './wiring/declared-wiring.ts';
 import { openGrpcPort } from './wiring/grpc-wiring.ts';
 import { knownPasswords } from './wiring/proxy-options.ts';
-import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';
+import { raftWiring, removedNodes } from './wiring/raft-wiring.ts';
 import { buildPrimaryService } from './wiring/service-wiring.ts';
 import { sourceAccounts } from './wiring/source-wiring.ts';
 import { openStorage } from './wiring/storage-wiring.ts';
@@ -113,11 +113,11 @@ function followChanges(
   service: PrimaryService | null,
 ): () => void {
   const { clock, config, lifetime, logger } = shell;
-  const { raft, transport } = storage;
+  const { raft } = storage;
   const { bridge, control, freshness, proxy } = parts;
   const publishView = (): void => {
     control.watch.observeLeader(raft);
-    proxy.setView({ ...otherNodesView(config, raft, transport), ...routes.view(bridge.state) });
+    proxy.setView({ removedNodes: removedNodes(config, raft), ...routes.view(bridge.state) });
     service?.update();
   };
   const routes: PortRoutes = lifetime.own(

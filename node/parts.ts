@@ -40,7 +40,7 @@ import { buildConsumerHost, buildConsumerLogins } from './wiring/consumer-wiring
 import { NodeFlow } from './wiring/flow-wiring.ts';
 import { NodeGate } from './wiring/gate.ts';
 import { internalUser, knownPasswords } from './wiring/proxy-options.ts';
-import { linkStatus, requireTls } from './wiring/raft-wiring.ts';
+import { linkStatus } from './wiring/raft-wiring.ts';
 import { buildReplay, type NodeReplay } from './wiring/replay-wiring.ts';
 import { buildSchemaWatch } from './wiring/schema-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
@@ -409,7 +409,7 @@ export class NodeParts {
 
   #localMember(): LocalMember {
     const { shell, storage } = this.#foundation;
-    const { raft, transport, timings, snapshots } = storage;
+    const { raft, timings, snapshots } = storage;
     return {
       status: () => this.#status(),
       latency: () => shell.latency(raft.status, timings, this.proxy),
@@ -428,7 +428,6 @@ export class NodeParts {
       drain: shell.drain,
       replay: this.#replay.decider,
       changeMembers: (request) => changeMembers(raft, shell.config, request),
-      requireTls: () => requireTls(transport),
       takeSnapshot: () => snapshots.manager.request(),
       suspects: () => this.#statements.suspects(),
       applyStatementRequest: (event) => this.#statements.take(event),

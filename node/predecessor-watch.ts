@@ -32,7 +32,6 @@ export interface PredecessorWatchOptions {
   readonly predecessor: Predecessor;
   /** The id of the new cluster. */
   readonly into: string;
-  readonly dataDirectory: string;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -126,12 +125,8 @@ export class PredecessorWatch implements Disposable {
   }
 
   async #makeAccess(nowMs: number): Promise<PeerAccess> {
-    const { predecessor, dataDirectory } = this.#options;
-    const credentials = await makeNodeCredentials({ ...predecessor, nowMs });
-    const shown = { secret: predecessor.secret, identity: null, credentials };
-    const { password, tls } = peerAccess({ members: [], dataDirectory }, shown);
-    // Require TLS, so that the new owner of a lost machine's address gets no password.
-    return { password, tls: tls && { ...tls, arePlainLinksAllowed: () => false } };
+    const credentials = await makeNodeCredentials({ ...this.#options.predecessor, nowMs });
+    return peerAccess({ members: [] }, { identity: null, credentials });
   }
 }
 

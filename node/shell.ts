@@ -387,6 +387,7 @@ export class NodeShell {
         ...(this.audit?.faults ?? []).map((text) => ({ code: 'audit-log' as const, text })),
       ],
       format: { current: newest, newest, mayBeNewCluster: false },
+      isTlsRequired: true,
       secretCheck,
       ...(oldSecretCheck !== undefined && { oldSecretCheck }),
       backups: this.#backups.status(),

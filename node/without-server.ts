@@ -47,7 +47,6 @@ export function localMemberWithoutServer(
     transfer: (to) => Promise.resolve({ ...refused, from: shell.config.node, to, durationMs: 0 }),
     drain: shell.drain,
     changeMembers: () => Promise.resolve(refused),
-    requireTls: () => Promise.resolve(refused),
     takeSnapshot: () => noSnapshots,
     suspects: () => Promise.resolve([]),
     applyStatementRequest: () => undefined,

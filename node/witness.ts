@@ -19,8 +19,8 @@ import {
   type Consensus,
   linkStatus,
   openLog,
-  otherNodesView,
   raftWiring,
+  removedNodes,
 } from './wiring/raft-wiring.ts';
 import { snapshotLimits, snapshotPeers } from './wiring/snapshot-wiring.ts';
 import { buildDiskSpaceWatch } from './wiring/space-wiring.ts';
@@ -105,9 +105,9 @@ class Witness {
 
   #publishView(): void {
     const { config } = this.#shell;
-    const { raft, transport } = this.#consensus;
+    const { raft } = this.#consensus;
     this.#proxy.setView({
-      ...otherNodesView(config, raft, transport),
+      removedNodes: removedNodes(config, raft),
       ...this.#routes.view({ kind: 'undecided' }),
     });
   }

@@ -76,7 +76,7 @@ export type NodeLogStore = LogStore & {
 };
 export type NodeTransport = Transport &
   Pick<TcpTransport, 'reconnect'> &
-  Partial<Pick<TcpTransport, 'addressOf' | 'requireTls' | 'plainLinks'>> & {
+  Partial<Pick<TcpTransport, 'addressOf'>> & {
     readonly peers: readonly PeerLinkStatus[];
   };
 export type NodeRaft = RaftNode & Pick<ReadableLog, 'turn'>;
@@ -181,8 +181,8 @@ export interface World {
   tlsIdentity?(config: NodeConfig, secrets: ClusterSecrets): Promise<TlsIdentity>;
   /** Whether the configured files now hold another certificate or key. */
   isIdentityReplaced?(config: NodeConfig, identity: TlsIdentity | null, read?: ReadFile): boolean;
-  /** The certificate for links between nodes. Without it they use no TLS. */
-  nodeCredentials?(config: NodeConfig, secrets: ClusterSecrets): Promise<NodeCredentials>;
+  /** The certificate for links between nodes. */
+  nodeCredentials(config: NodeConfig, secrets: ClusterSecrets): Promise<NodeCredentials>;
   /** The admin port. */
   createAdmin(options: AdminServerOptions): NodeAdmin;
   /** Requests to the admin ports of other nodes. */

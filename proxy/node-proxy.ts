@@ -164,7 +164,7 @@ export class NodeProxy implements ProxyContract {
       serverSocket: this.#options.serverSocket,
       addressKey: this.#options.addressKey,
       requiresTls: this.#options.requiresTls,
-      nodeCredentials: nodeCredentials ?? null,
+      nodeCredentials,
       passwords: passwords ?? new Map<string, string>(),
       balancers,
       confirmedOnce: this.#options.confirmedOnce,

@@ -105,10 +105,11 @@ export interface ServerTrust {
   readonly clientAuthority: Signer;
 }
 
-/** The certificates that a node presents to clients and to other nodes. Null disables that TLS. */
+/** The certificates that a node presents to clients and to other nodes. */
 export interface ProxyCertificates {
+  /** Null: clients get no TLS. */
   readonly tls: TlsIdentity | null;
-  readonly nodeCredentials: NodeCredentials | null;
+  readonly nodeCredentials: NodeCredentials;
 }
 
 export interface StatementCrashEvent {
@@ -189,10 +190,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly tls?: TlsIdentity | null;
   /** Without it, accounts that ask for TLS are refused. */
   readonly serverTrust?: ServerTrust | null;
-  /**
-   * The credentials for mutual TLS between nodes. Without them, sessions are forwarded in clear.
-   */
-  readonly nodeCredentials?: NodeCredentials | null;
+  /** The credentials for mutual TLS between nodes. */
+  readonly nodeCredentials: NodeCredentials;
   /**
    * The passwords from the node's configuration, by user. These users can log in with any client,
    * even while the server's password cache is empty.

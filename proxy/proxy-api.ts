@@ -65,8 +65,6 @@ export interface ProxyView {
   readonly leaderLoss?: LeaderLoss;
   /** The network may only be disturbed, so forwarded sessions stay in spite of `leaderLoss`. */
   readonly isPatient?: boolean;
-  /** Version 0.1.0a has no TLS between nodes. Sessions to and from these nodes are unencrypted. */
-  readonly plainNodes?: readonly NodeId[];
   /** Nodes that were removed from the cluster: they forward no sessions any more. */
   readonly removedNodes?: readonly NodeId[];
   /** The members to which Raft has no connection. */
@@ -81,7 +79,6 @@ export interface ProxyView {
 export function isSameView(left: ProxyView, right: ProxyView): boolean {
   return (
     (left.reason ?? null) === (right.reason ?? null) &&
-    String(left.plainNodes ?? []) === String(right.plainNodes ?? []) &&
     String(left.removedNodes ?? []) === String(right.removedNodes ?? []) &&
     String(left.disconnectedNodes ?? []) === String(right.disconnectedNodes ?? []) &&
     String(left.silentNodes ?? []) === String(right.silentNodes ?? []) &&
@@ -130,16 +127,14 @@ export interface ListedSession {
   readonly client: string;
   readonly isSecure: boolean;
   readonly ageMs: number;
-  /** The age of its statement or transaction; null if idle. Version 0.1.0 does not send it. */
-  readonly busyMs?: number | null;
-  /**
-   * Why a switchover would end this read-write session; null if it would move. Version 0.1.0 does
-   * not send it.
-   */
+  /** The age of its statement or transaction; null if idle. */
+  readonly busyMs: number | null;
+  // Only a read-write session has the following fields.
+  /** Why a switchover would end it; null if it would move. */
   readonly endsBecause?: string | null;
-  /** How many statements its driver has prepared on the primary. Version 0.2.0 does not send it. */
+  /** How many statements its driver has prepared on the primary. */
   readonly preparedStatements?: number;
-  /** See `UnreportedState`. Version 0.4.0 and earlier do not send it. */
+  /** See `UnreportedState`. */
   readonly mayHaveNamedObjects?: boolean;
 }
 

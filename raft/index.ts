@@ -41,10 +41,8 @@ export type { RaftNodeOptions } from './node-options.ts';
 export type { PeerStatus, ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
 export type { SnapshotOffer, SnapshotStore } from './snapshot-store.ts';
 export { defaultTransportLimits, type TransportLimits } from './tcp/limits.ts';
-export type { PlainLinkRule } from './tcp/link-security.ts';
 export type { PeerLinkStatus } from './tcp/link-status.ts';
 export type { PeerAddress } from './tcp/peer-link.ts';
-export type { RequireTlsReport } from './tcp/require-tls.ts';
 export {
   TcpTransport,
   type TcpTransportOptions,

@@ -30,8 +30,6 @@ export interface RaftNodeOptions {
   readonly wasDiskBusy?: () => boolean;
   /** Length of a tick; equal on all nodes. */
   readonly tickMs?: number;
-  /** Whether the log must stay readable for version 0.1.0a. Asked at each tick. */
-  readonly isUpgrading?: () => boolean;
   /** By how much the monotonic clocks of two nodes may differ in rate, for leases. */
   readonly driftBound?: number;
   /** Memory for the newest entries. */

@@ -307,8 +307,7 @@ export class RaftNode implements Raft {
       onTick: () => {
         watch.tick();
         this.#snapshots.tick();
-        const isUpgrading = this.#options.isUpgrading?.() === true;
-        this.#loop.enqueue(isUpgrading ? { kind: 'tick', isUpgrading } : { kind: 'tick' });
+        this.#loop.enqueue({ kind: 'tick' });
       },
       onStall: (stalledMs) => this.#onStall(stalledMs),
       ...(afterPendingIo && { afterPendingIo }),

@@ -180,7 +180,7 @@ function watchPredecessor(
 ): PredecessorWatch | null {
   const { dataDirectory, clusterId: into } = config;
   const predecessor = readPredecessor(dataDirectory);
-  return predecessor && new PredecessorWatch({ predecessor, into, dataDirectory, clock, logger });
+  return predecessor && new PredecessorWatch({ predecessor, into, clock, logger });
 }
 
 /** Tells the other members why this node exits, so that their status can show it. Never rejects. */

@@ -12,21 +12,21 @@ import { type AdminTls, nodesServerName } from './admin-tls.ts';
 export class AdminListener {
   readonly #listener: PortListener;
   readonly #plain: Server;
-  readonly #secure: ReturnType<typeof createHttpsServer> | null;
-  readonly #tls: AdminTls | null;
+  readonly #secure: ReturnType<typeof createHttpsServer>;
+  readonly #tls: AdminTls;
   /** The certificate that the HTTPS server presents to clients. */
   #shown: AdminTls['identity'];
   readonly #sockets = new Set<Socket>();
 
-  constructor(handler: RequestListener, tls: AdminTls | null, pending: PendingLogins) {
+  constructor(handler: RequestListener, tls: AdminTls, pending: PendingLogins) {
     const watched: RequestListener = (request, response) => {
       silentHosts.watch(request.socket, response);
       handler(request, response);
     };
     this.#plain = createHttpServer(watched);
     this.#tls = tls;
-    this.#shown = tls?.identity ?? null;
-    this.#secure = tls && createHttpsServer(httpsOptions(tls), watched);
+    this.#shown = tls.identity;
+    this.#secure = createHttpsServer(httpsOptions(tls), watched);
     this.#listener = new PortListener(() =>
       createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
         if (closeIfInReserve(socket, 'node')) return;
@@ -57,17 +57,16 @@ export class AdminListener {
       socket.off('end', hangUp);
       socket.pause();
       socket.unshift(bytes);
-      const secure = beginsTls(bytes) ? this.#current() : null;
-      (secure ?? this.#plain).emit('connection', socket);
+      (beginsTls(bytes) ? this.#current() : this.#plain).emit('connection', socket);
       process.nextTick(() => socket.resume());
     });
   }
 
   /** Returns the HTTPS server, updated with the current certificate. */
-  #current(): Server | null {
-    if (this.#tls !== null && this.#tls.identity !== this.#shown) {
+  #current(): Server {
+    if (this.#tls.identity !== this.#shown) {
       this.#shown = this.#tls.identity;
-      this.#secure?.setSecureContext(httpsOptions(this.#tls));
+      this.#secure.setSecureContext(httpsOptions(this.#tls));
     }
     return this.#secure;
   }

@@ -61,7 +61,7 @@ export class AdminServer {
     for (const [method, url, who, handler, bodyBytesMax] of adminRoutes({ ...options, guard })) {
       if (handler === undefined) continue;
       const bodyLimit = bodyBytesMax ?? defaultBodyBytesMax;
-      const preSerialization = who === 'read' || who === 'transfer' ? [hideValues] : [];
+      const preSerialization = who === 'read' ? [hideValues] : [];
       const onRequest = guard.for(who);
       this.#http.route({ method, url, bodyLimit, onRequest, preSerialization, handler });
       served.push(`${method} ${url}`);

@@ -14,8 +14,6 @@ export interface AdminTls {
   /** The options of `tls.connect` that verify that the server is this node. */
   dialOptions(to: string): ConnectionOptions;
   isNode(socket: TLSSocket): boolean;
-  /** Whether connections without TLS are still allowed, for nodes of a release that lacks it. */
-  arePlainLinksAllowed(): boolean;
 }
 
 /** The server name that nodes request. No real host can have it (RFC 6761 §6.4). */

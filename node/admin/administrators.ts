@@ -17,12 +17,8 @@ export interface ReplicatedAdministrator {
 }
 
 export interface AdministratorsOptions {
-  /**
-   * The password that is derived from the cluster secret, for nodes and for users who can read it.
-   */
-  readonly password: string;
-  /** Replaces `password` where the cluster secret can change: returns all valid passwords. */
-  readonly passwords?: () => readonly string[];
+  /** The valid passwords that are derived from the cluster secret, for users who can read it. */
+  readonly passwords: () => readonly string[];
   /** The current `accounts.administrator`; null if there is none. */
   readonly account: () => { readonly user: string; readonly password: string } | null;
   /** Without it, the password of `account` decides. */
@@ -49,7 +45,7 @@ export class Administrators {
   readonly #logger: Logger;
 
   constructor(options: AdministratorsOptions) {
-    const { password, passwords = () => [password], account, clock, logger } = options;
+    const { passwords, account, clock, logger } = options;
     this.#passwords = passwords;
     this.#account = account;
     this.#replicated = options.replicated;

@@ -62,10 +62,6 @@ export function bootstrapRoute(gate: BootstrapGate): Handler {
   };
 }
 
-export function requireTlsRoute({ operations }: OperationParts): Handler {
-  return (request) => operations.requireTls(sourceOf(request));
-}
-
 export function takeSnapshotRoute({ members, operations }: OperationParts): Handler {
   return (request, reply) => {
     const node = memberOrNull(request.body, 'node', members);

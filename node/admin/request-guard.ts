@@ -27,19 +27,14 @@ export interface AdminAccess
     Pick<AdministratorsOptions, 'account' | 'passwords' | 'replicated'> {
   /** Whether reads without a password are allowed from everywhere, or only from this host. */
   readonly openReads: 'everywhere' | 'loopback';
-  /**
-   * Whether a transfer needs an administrator. It does not in clusters created by version 0.1.0a:
-   * their programs send no password.
-   */
-  readonly areTransfersGuarded: () => boolean;
 }
 
 /**
  * Who may use a route. `public`: anyone, such as load balancers and Prometheus. `read`: as
- * `openReads` says. `transfer`: as `areTransfersGuarded` says. `data`: an administrator who may
- * read the log. `node`: only nodes of this cluster.
+ * `openReads` says. `data`: an administrator who may read the log. `node`: only nodes of this
+ * cluster.
  */
-export type RouteAccess = 'public' | 'read' | 'administrator' | 'data' | 'transfer' | 'node';
+export type RouteAccess = 'public' | 'read' | 'administrator' | 'data' | 'node';
 
 const recheckMs = 500;
 
@@ -130,7 +125,7 @@ export class RequestGuard {
   }
 
   hasNodeCertificate(socket: Socket): boolean {
-    return socket instanceof TLSSocket && this.#access.tls?.isNode(socket) === true;
+    return socket instanceof TLSSocket && this.#access.tls.isNode(socket);
   }
 
   /** Whether the request has proved what a route for administrators asks for. */
@@ -177,18 +172,15 @@ export class RequestGuard {
 
   /** Pages of other sites are never let in without a password. */
   #isOpen(purpose: RouteAccess, origin: RequestOrigin): boolean {
-    const { openReads, areTransfersGuarded } = this.#access;
-    const isOwn = isOwnName(origin.host, this.#names);
-    if (purpose === 'read')
-      return openReads === 'everywhere' || (isOwn && isFromThisMachine(origin));
-    if (purpose !== 'transfer' || areTransfersGuarded()) return false;
-    return isOwn || origin.origin === undefined;
+    if (purpose !== 'read') return false;
+    if (this.#access.openReads === 'everywhere') return true;
+    return isOwnName(origin.host, this.#names) && isFromThisMachine(origin);
   }
 }
 
 function originOf({ socket, headers }: FastifyRequest): RequestOrigin {
   const { remoteAddress, localAddress } = socket;
-  return { remoteAddress, localAddress, host: headers.host, origin: headers.origin };
+  return { remoteAddress, localAddress, host: headers.host };
 }
 
 function refuseSite(reply: FastifyReply): void {

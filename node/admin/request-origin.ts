@@ -7,8 +7,6 @@ export interface RequestOrigin {
   readonly localAddress: string | undefined;
   /** The header `Host`: the name that the client knows this port by. */
   readonly host: string | undefined;
-  /** The header `Origin`. Browsers set it, and a page cannot. */
-  readonly origin: string | undefined;
 }
 
 /**

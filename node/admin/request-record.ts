@@ -26,7 +26,6 @@ const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = 
     return typeof gtid === 'string' ? `${what} of the transaction ${nameOf(gtid)}` : null;
   },
   '/finish-upgrade': () => 'End of the upgrade',
-  '/require-tls': () => 'TLS between all nodes',
   '/snapshot': ({ node }) => `Snapshot of ${nameOf(node, 'a replica')}`,
   '/repair': ({ keep }) => `Repair that keeps the data of ${nameOf(keep)}`,
   '/repair/marked': ({ node }) => `Repair that keeps the marked data of ${nameOf(node)}`,

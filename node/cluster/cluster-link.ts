@@ -10,7 +10,6 @@ import type { SnapshotLabel } from '../../mysql-bridge/storage/snapshot/core/sna
 import type { LogStart } from '../../mysql-bridge/storage/snapshot/log-start.ts';
 import type { TunnelRequest } from '../../mysql-bridge/storage/snapshot/snapshot-parts.ts';
 import type { SessionList } from '../../proxy/index.ts';
-import type { RequireTlsReport } from '../../raft/index.ts';
 import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';
 import type { DrainReport, DrainRequest } from './drain.ts';
 import type {
@@ -54,7 +53,6 @@ export type NodeRequest =
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
   | { readonly kind: 'bootstrap'; readonly request: BootstrapRequest }
   | { readonly kind: 'replay'; readonly decision: DecisionRequest | null }
-  | { readonly kind: 'require-tls' }
   | { readonly kind: 'restart'; readonly node: string }
   | { readonly kind: 'keep-marked'; readonly node: string }
   | { readonly kind: 'take-snapshot'; readonly node: string }
@@ -81,7 +79,6 @@ export interface NodeAnswers {
   readonly 'change-members': MemberReport;
   readonly bootstrap: BootstrapReport;
   readonly replay: ReplayReport;
-  readonly 'require-tls': RequireTlsReport;
   readonly restart: RestartReport;
   readonly 'keep-marked': KeepReport;
   readonly 'take-snapshot': SnapshotReport;

@@ -2,7 +2,6 @@ import type { HandOverCheck } from '../../mysql-bridge/consistency/verify/hand-o
 import type { WarmthStatus } from '../../mysql-bridge/server-state/warming/core/warmth.ts';
 import type { SnapshotRequestResult } from '../../mysql-bridge/storage/snapshot/snapshot-schedule.ts';
 import type { SessionList } from '../../proxy/index.ts';
-import type { RequireTlsReport } from '../../raft/index.ts';
 import type { NodeDrain } from './drain.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { MovedSessions } from './moved-sessions.ts';
@@ -79,8 +78,6 @@ export interface LocalMember {
   readonly replay?: ReplayLeader;
   /** Proposes a membership change, which only a leader can. Never rejects. */
   changeMembers(request: MemberRequest): Promise<MemberReport>;
-  /** Makes all members that this node knows refuse links without TLS. Never rejects. */
-  requireTls(): Promise<RequireTlsReport>;
   /** Starts a snapshot of this node's MySQL. */
   takeSnapshot(): SnapshotRequestResult;
   /** The statements that ran when servers died, including a death that has only just happened. */

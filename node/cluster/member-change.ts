@@ -38,9 +38,6 @@ export interface MemberReport {
   readonly isOutdated?: boolean;
 }
 
-const unfinishedUpgrade =
-  'cannot add a new name while nodes may run version 0.1.0a: upgrade all nodes, then run binraft upgrade --finish';
-
 const condition = { ifMembershipIndex: z.int().min(0).optional() };
 const requestSchema = z.union([
   z.strictObject({ remove: z.string(), ...condition }),
@@ -98,7 +95,6 @@ export function newcomerFault(
   },
 ): string | null {
   const { id } = answer;
-  if (leader.isTlsRequired === false) return unfinishedUpgrade;
   if (answer.kind === 'unreachable')
     return `${id} of this cluster does not answer at ${answer.address} (${answer.reason}); nothing was changed`;
   const { ports } = answer.status;
@@ -112,7 +108,6 @@ export function versionFault(
   leader: NodeStatus,
   reached: readonly NodeStatus[],
 ): string | null {
-  if (leader.isTlsRequired === false) return unfinishedUpgrade;
   if (mysql.version === '') return null;
   const needed = versionsNeeded(mysql.version, dataSourcesOf(leader, reached));
   return (

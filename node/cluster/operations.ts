@@ -1,5 +1,4 @@
 import { scaledDeadline } from '../../base/deadline.ts';
-import type { RequireTlsReport } from '../../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
 import type { DrainReport, DrainRequest } from './drain.ts';
 import { confirmUpgrade, type FinishReport } from './finish-upgrade.ts';
@@ -176,16 +175,6 @@ export class Operations {
       return await answerReplay(decision, reachedOf(await this.#peers.status()), local.replay);
     const reason = 'no node with MySQL leads; try again when a majority of the nodes runs';
     return { outcome: 'refused', reason, transactions: [] };
-  }
-
-  /** The leader carries this out, because only the leader is sure to know all members. */
-  async requireTls(source: RequestSource): Promise<RequireTlsReport> {
-    const leader = this.#leaderToForwardTo(source);
-    if (leader === null) return await this.#options.local.requireTls();
-    const forwarded = await this.#forward(leader, { kind: 'require-tls' });
-    if (forwarded.outcome === 'answered') return forwarded.report;
-    const { outcome, reason } = forwarded;
-    return { outcome, reason: `${reason}; install this release on all nodes first` };
   }
 
   async finishUpgrade(): Promise<FinishReport> {

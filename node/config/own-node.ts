@@ -49,9 +49,7 @@ export function adminAddressOf(config: NodeConfig): {
 export async function accessOfHost(config: NodeConfig): Promise<PeerAccess> {
   const secrets = readSecrets(config.accounts.clusterSecretFile);
   const credentials = await makeNodeCredentials({ ...config, ...secrets });
-  const { password, tls } = peerAccess(config, { ...secrets, identity: null, credentials });
-  // Whoever answers without TLS is not verified, and would be sent the password.
-  return { password, tls: tls && { ...tls, arePlainLinksAllowed: () => false } };
+  return peerAccess(config, { identity: null, credentials });
 }
 
 /** Returns the given or the default `node.yaml`. It is a usage error if there is neither. */

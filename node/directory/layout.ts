@@ -61,8 +61,6 @@ export const dataLayout = {
   knownPasswords: 'known-passwords.json',
   /** The certificate authority with which clients verify the nodes. */
   authority: 'ca.pem',
-  /** Whether this node still accepts links without TLS from other nodes. */
-  plainLinks: 'links-without-tls',
   /** The cluster from which this one was recovered. */
   predecessor: 'predecessor.json',
   /** The source of `binraft adopt`, and how far that command has come. */

@@ -3,14 +3,7 @@ import type { AdminTls } from '../admin/admin-tls.ts';
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { AdminAccess } from '../admin/request-guard.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
-import {
-  acceptOptions,
-  currentCredentials,
-  dialOptions,
-  type NodeCredentials,
-  nodeOf,
-} from './node-credentials.ts';
-import { arePlainLinksAllowed } from './plain-links.ts';
+import { acceptOptions, dialOptions, type NodeCredentials, nodeOf } from './node-credentials.ts';
 import { derivePassword } from './secrets.ts';
 
 /**
@@ -23,8 +16,8 @@ export interface AdminCredentials {
   readonly oldSecret?: string | null;
   /** The certificate shown to clients; null if the port has no TLS. */
   readonly identity: TlsIdentity | null;
-  /** The certificate shown to nodes; null if links have no TLS. */
-  readonly credentials: NodeCredentials | null;
+  /** The certificate shown to nodes. */
+  readonly credentials: NodeCredentials;
 }
 
 export interface AdminContext {
@@ -36,7 +29,7 @@ export interface AdminContext {
 
 /** The access rules of this node's admin port. */
 export function adminAccess(
-  config: Pick<NodeConfig, 'accounts' | 'admin' | 'dataDirectory' | 'members'>,
+  config: Pick<NodeConfig, 'admin' | 'members'>,
   own: AdminCredentials,
   context: AdminContext,
 ): AdminAccess {
@@ -49,20 +42,19 @@ export function adminAccess(
     account: context.administrator,
     replicated: context.replicated,
     openReads: config.admin.openReads,
-    areTransfersGuarded: () => areTransfersGuarded(config),
   };
 }
 
 /** How this node authenticates at the admin ports of other nodes. */
 export function peerAccess(
-  { members, dataDirectory }: Pick<NodeConfig, 'dataDirectory' | 'members'>,
-  own: AdminCredentials,
+  { members }: { readonly members: readonly { readonly id: string }[] },
+  own: Pick<AdminCredentials, 'identity' | 'credentials'>,
   hasLeft: AdminContext['hasLeft'] = () => false,
 ): PeerAccess {
-  const current = currentCredentials(own);
+  const current = (): NodeCredentials => own.credentials;
   const isMember = (id: string): boolean =>
     members.some((member) => member.id === id) && !hasLeft(id);
-  const tls: AdminTls | null = current && {
+  const tls: AdminTls = {
     get identity() {
       return own.identity;
     },
@@ -72,19 +64,6 @@ export function peerAccess(
     acceptOptions: acceptOptions(current),
     dialOptions: (to) => dialOptions(current(), to),
     isNode: (socket) => nodeOf(socket, isMember).kind === 'node',
-    // Asked when another node turns out to speak no TLS.
-    arePlainLinksAllowed: () => arePlainLinksAllowed(dataDirectory),
   };
-  return { password: derivePassword(own.secret, 'admin'), tls };
-}
-
-/**
- * Version 0.1.0a accepted a transfer from anyone. A cluster that it created still does, until it
- * has an administrator account or requires TLS.
- */
-function areTransfersGuarded({
-  accounts,
-  dataDirectory,
-}: Pick<NodeConfig, 'accounts' | 'dataDirectory'>): boolean {
-  return accounts.administrator !== null || !arePlainLinksAllowed(dataDirectory);
+  return { tls };
 }

@@ -1,8 +1,8 @@
 import type { TLSSocket } from 'node:tls';
-import type { NodeCredentials } from '../../base/node-tls.ts';
+import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { newKeys, peerCertificate, pemOf } from '../../base/x509.ts';
 import { isNodeId, type NodeId, nodeId } from '../../raft/core/types.ts';
-import type { LinkedNode } from '../../raft/tcp/link-security.ts';
+import type { LinkedNode, LinkSecurity } from '../../raft/tcp/link-security.ts';
 import { authoritiesOf, trustedCertificates, withCrossSignature } from './authorities.ts';
 import { validityFrom } from './certificate-life.ts';
 import { nodeAuthority } from './tls-identity.ts';
@@ -39,12 +39,14 @@ export async function makeNodeCredentials(cluster: {
   };
 }
 
-/** A function that returns the node's current credentials; null if the node has no TLS. */
-export function currentCredentials(shown: {
-  readonly credentials: NodeCredentials | null;
-}): (() => NodeCredentials) | null {
-  const { credentials: first } = shown;
-  return first && ((): NodeCredentials => shown.credentials ?? first);
+/** TLS for Raft's links. `current` returns the node's credentials, which are renewed as it runs. */
+export function linkSecurity(current: () => NodeCredentials): LinkSecurity {
+  return {
+    dialOptions: (to) => dialOptions(current(), to),
+    acceptOptions: acceptOptions(current),
+    // The members may not be known here yet, so the transport checks `hasLeft` instead.
+    nodeOf: (socket) => nodeOf(socket, () => true),
+  };
 }
 
 /**

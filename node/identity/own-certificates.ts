@@ -16,10 +16,10 @@ import { mayChange } from './secret-change.ts';
 import { derivePassword } from './secrets.ts';
 import { identityFiles } from './tls-identity.ts';
 
-/** The certificates for clients and for nodes. Null means no TLS on those connections. */
+/** The certificates for clients and for nodes. Without an identity, clients get no TLS. */
 export interface Certificates {
   readonly identity: TlsIdentity | null;
-  readonly credentials: NodeCredentials | null;
+  readonly credentials: NodeCredentials;
 }
 
 /** Everything that was derived from the secrets at one time. */
@@ -94,7 +94,7 @@ export class OwnCertificates implements AdminCredentials {
     return this.#current.validity;
   }
 
-  get credentials(): NodeCredentials | null {
+  get credentials(): NodeCredentials {
     return this.#current.credentials;
   }
 
@@ -112,7 +112,6 @@ export class OwnCertificates implements AdminCredentials {
    * Renews the certificates until the returned function is called. Open connections are unaffected.
    */
   keepFresh(onRenewed: (certificates: Certificates) => void): () => void {
-    if (this.identity === null && this.credentials === null) return () => undefined;
     const run = (): Promise<void> => this.#renewIfDue(onRenewed);
     const task = schedule(this.#options.world, 'certificates', { run });
     return () => void task.stop();
@@ -177,9 +176,9 @@ async function make(
   const secrets = { secret, oldSecret };
   const atMs = world.clock.wallMs();
   const checkOf = (one: string): Promise<string> => world.secretCheck(one, config.clusterId);
-  const [identity = null, credentials = null, secretCheck, oldSecretCheck] = await Promise.all([
+  const [identity = null, credentials, secretCheck, oldSecretCheck] = await Promise.all([
     world.tlsIdentity?.(config, secrets),
-    world.nodeCredentials?.(config, secrets),
+    world.nodeCredentials(config, secrets),
     checkOf(secret),
     oldSecret === null ? undefined : checkOf(oldSecret),
   ]);

@@ -61,7 +61,6 @@ export interface StatusFacts {
   readonly refusals: readonly PeerRefusal[];
   readonly movedPeers?: NodeStatus['movedPeers'];
   /** Whether links between nodes must use TLS. */
-  readonly isTlsRequired: boolean;
   readonly writes: WritesSeen;
   readonly secretProblem: string | null;
   readonly certificate: Validity | null;
@@ -95,8 +94,6 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         waitsFor: raft.status.waitsFor,
         disk: facts.disk,
         space: facts.space,
-        // Only the leader reports this, so that the problem appears once.
-        isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
       },
       facts.nowMs,
     ).concat(
@@ -117,7 +114,6 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     accounts,
     refusals: facts.refusals,
     ...(facts.movedPeers && { movedPeers: facts.movedPeers }),
-    isTlsRequired: facts.isTlsRequired,
     sharedOptions: sharedOptions(config.mysql.options),
     recordedOptions: recordedOptions(config.mysql.options),
     ...(facts.certificate && { certificateExpiresMs: facts.certificate.untilMs }),

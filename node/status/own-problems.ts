@@ -53,8 +53,6 @@ type Facts = Pick<
   readonly verification?: VerificationStatus | undefined;
   /** The node lacks entries that the leader's log no longer has. */
   readonly isSeeding?: boolean;
-  /** Nodes may still connect without TLS. */
-  readonly isTlsMissing: boolean;
 };
 
 /** The problems that a node detects in itself, without duplicates. Pure. */
@@ -80,7 +78,7 @@ export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
   if (facts.secretProblem !== null)
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
-  return [...problems, ...upgradeProblem(facts)];
+  return problems;
 }
 
 /** The problems that every kind of node can have. `failing` is `FailingChecks.faults`. */
@@ -130,12 +128,6 @@ function lagProblem(facts: Facts): readonly OwnProblem[] {
   const cause = heldBy ? `: ${heldBy}` : '';
   const text = `its MySQL is ${Math.floor(overdueMs / 1000)} s behind the primary${cause}`;
   return [{ code: 'behind', text }];
-}
-
-function upgradeProblem({ isTlsMissing }: Facts): readonly OwnProblem[] {
-  if (!isTlsMissing) return [];
-  const text = 'connections without TLS are still accepted, for nodes of version 0.1.0a';
-  return [{ code: 'tls-optional', text }];
 }
 
 export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonly OwnProblem[] {

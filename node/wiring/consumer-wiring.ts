@@ -38,7 +38,6 @@ function forwardingPortFor(
   { accessWatch, certificates: { credentials } }: NodeShell,
 ): MySqlEndpoint {
   const { id, host, forwardReadWritePort: port } = accessWatch.leader();
-  if (credentials === null) throw new Error('this node has no certificate');
   if (origin.address === '') throw new Error('the client has left');
   return {
     kind: 'forwarded',

@@ -1,19 +1,16 @@
 import { assert } from '../../base/assert.ts';
-import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { StateFile } from '../../base/state-file.ts';
 import type { PeerLogs } from '../../log-store/peer-logs.ts';
 import type { ReadMeter } from '../../mysql-bridge/server/disk/read-meter.ts';
-import type { ProxyView } from '../../proxy/proxy-api.ts';
-import type { Member, Membership } from '../../raft/core/membership.ts';
+import type { Member } from '../../raft/core/membership.ts';
 import { isJoint, memberOf } from '../../raft/core/membership.ts';
 import type { NodeId } from '../../raft/core/types.ts';
 import {
   defaultRaftTimings,
   nodeId,
-  type RequireTlsReport,
   type TcpTransportOptions,
   voterMember,
 } from '../../raft/index.ts';
@@ -23,8 +20,6 @@ import { foreignLog, OriginGuard } from '../../raft/origin/origin-guard.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { RaftObserver } from '../../raft/raft-observer.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
-import type { LinkSecurity } from '../../raft/tcp/link-security.ts';
-import type { ClusterLink } from '../cluster/cluster-link.ts';
 import { logOfMember } from '../cluster/member-logs.ts';
 import { withoutOutsiders } from '../cluster/outsiders.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
@@ -32,23 +27,15 @@ import { clusterFingerprint, initialMembersFingerprint } from '../config/config.
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
 import { type AdminCredentials, peerAccess } from '../identity/admin-access.ts';
-import {
-  acceptOptions,
-  currentCredentials,
-  dialOptions,
-  type NodeCredentials,
-  nodeOf,
-} from '../identity/node-credentials.ts';
-import { PlainLinks } from '../identity/plain-links.ts';
+import { linkSecurity, type NodeCredentials } from '../identity/node-credentials.ts';
 import type { Lifetime } from '../lifetime.ts';
-import { type MemberBook, usualMember } from '../member-book.ts';
+import type { MemberBook } from '../member-book.ts';
 import type { NodeLogStore, NodeRaft, NodeTransport, World } from '../world.ts';
 
 /**
  * How long a new node listens before it bootstraps a cluster. Peers dial at least once a second.
  */
 const bootstrapWaitMs = 2000;
-const statusTimeoutMs = scaledDeadline(1500);
 
 export interface RaftWiring {
   readonly config: NodeConfig;
@@ -57,11 +44,9 @@ export interface RaftWiring {
   readonly onFatal: (error: unknown) => void;
   readonly book: MemberBook;
   readonly lifetime: Lifetime;
-  /** Returns this node's current certificate for other nodes. Null: links have no TLS. */
-  readonly credentials: (() => NodeCredentials) | null;
+  /** Returns this node's current certificate for other nodes. */
+  readonly credentials: () => NodeCredentials;
   readonly peerLogs: PeerLogs;
-  /** Also reaches the members that hold another cluster. */
-  readonly link: ClusterLink;
   readonly ownReads: ReadMeter;
   /** See `OriginGuardOptions.foreignPeers`. */
   readonly foreignPeers: Set<NodeId>;
@@ -90,7 +75,6 @@ export function raftWiring(
   },
 ): RaftWiring {
   const { config, book, lifetime, foreignPeers, ownReads } = shell;
-  const credentials = currentCredentials(shell.certificates);
   // The log opens before the control plane exists, so it has a link of its own.
   const link = world.createClusterLink(peerAccess(config, shell.certificates));
   const toMembers = withoutOutsiders(link, (id) => foreignPeers.has(nodeId(id)));
@@ -103,9 +87,8 @@ export function raftWiring(
     onFatal,
     book,
     lifetime,
-    credentials,
+    credentials: () => shell.certificates.credentials,
     peerLogs,
-    link,
     foreignPeers,
     ownReads,
   };
@@ -156,10 +139,10 @@ export async function openLog(wiring: RaftWiring): Promise<OpenedLog> {
   return { store, originFile, origin: isOfThisLog ? record.origin : null };
 }
 
-/** The peers that refuse this node or have moved, and whether this node requires TLS. */
+/** The peers that refuse this node or have moved. */
 export function linkStatus(
   transport: NodeTransport,
-): Required<Pick<NodeStatus, 'refusals' | 'isTlsRequired'>> & Pick<NodeStatus, 'movedPeers'> {
+): Required<Pick<NodeStatus, 'refusals'>> & Pick<NodeStatus, 'movedPeers'> {
   const movedPeers = transport.peers.flatMap(({ id, movedTo }) =>
     movedTo === undefined ? [] : [{ id, address: addressText(movedTo.host, movedTo.port) }],
   );
@@ -171,7 +154,6 @@ export function linkStatus(
         ? []
         : [{ by: id, reason: lastRefusal.replace('refused: ', '') }],
     ),
-    isTlsRequired: transport.plainLinks !== 'allowed',
   };
 }
 
@@ -191,13 +173,12 @@ export function buildRaft(
     recorded: log.origin,
     foreignPeers: wiring.foreignPeers,
     status: () => raft.status,
-    membershipOf: (peer) => membershipOf(peer, transport, wiring),
     reconnect: (peer) => transport.reconnect(peer),
     onBarred: (isBarred) => raft.setBarred(isBarred),
     logger,
   });
   wiring.lifetime.own(origins);
-  const transport: NodeTransport = buildTransport(store, wiring, {
+  const transport: NodeTransport = buildTransport(wiring, {
     origins,
     hasLeft: (id) => hasLeft(raft.status, id),
   });
@@ -223,7 +204,6 @@ export function buildRaft(
     ...extras,
     wasDiskBusy: () => wiring.ownReads.wasBusy(),
     tickMs,
-    isUpgrading: () => transport.plainLinks === 'allowed',
   });
   wiring.lifetime.own(raft);
   origins.follow(raft.status);
@@ -233,20 +213,7 @@ export function buildRaft(
   return { raft, store, transport, hasLeft: isRemoved };
 }
 
-/** If the peer was added while this node was down, only its hello has its address. */
-async function membershipOf(
-  id: NodeId,
-  transport: NodeTransport,
-  { config, link }: RaftWiring,
-): Promise<Membership | null> {
-  const address = transport.addressOf?.(id) ?? null;
-  const peer = config.members.find((one) => one.id === id) ?? (address && usualMember(id, address));
-  const reply = peer && (await link.send(peer, { kind: 'status' }, { timeoutMs: statusTimeoutMs }));
-  return reply?.kind === 'answered' ? reply.answer.raft.membership : null;
-}
-
 function buildTransport(
-  store: NodeLogStore,
   wiring: RaftWiring,
   checks: Required<Pick<TcpTransportOptions, 'hasLeft' | 'origins'>>,
 ): NodeTransport {
@@ -262,7 +229,7 @@ function buildTransport(
     clusterId: config.clusterId,
     fingerprint: clusterFingerprint(config),
     initialMembers: initialMembersFingerprint(config),
-    security: credentials ? linkSecurity(credentials, plainLinksOf(store, wiring)) : null,
+    security: linkSecurity(credentials),
     advertise: { host: self.host, port: self.raftPort },
     logger,
     random: world.random('dials'),
@@ -270,47 +237,12 @@ function buildTransport(
   });
 }
 
-export async function requireTls(transport: NodeTransport): Promise<RequireTlsReport> {
-  const report = await transport.requireTls?.();
-  return report ?? { outcome: 'refused', reason: 'this node does not use TLS' };
-}
-
-/**
- * Version 0.1.0a had no TLS, so the cluster of a log that it wrote may still have nodes without. A
- * new log belongs to a new cluster, or to a node whose directory was emptied.
- */
-function plainLinksOf({ disk }: NodeLogStore, { config, logger }: RaftWiring): PlainLinks {
-  return new PlainLinks({
-    directory: config.dataDirectory,
-    isOld: !disk.isNew,
-    logger,
-  });
-}
-
-function linkSecurity(credentials: () => NodeCredentials, plainLinks: PlainLinks): LinkSecurity {
-  return {
-    dialOptions: (to) => dialOptions(credentials(), to),
-    acceptOptions: acceptOptions(credentials),
-    // The members may not be known here yet, so the transport checks `hasLeft` instead.
-    nodeOf: (socket) => nodeOf(socket, () => true),
-    plainLinks,
-  };
-}
-
-/**
- * The nodes that the proxy must treat differently: those without TLS, and those that were removed.
- */
-export function otherNodesView(
+/** The nodes whose forwarded sessions the proxy must refuse. */
+export function removedNodes(
   { members }: Pick<NodeConfig, 'members'>,
   { status }: Pick<NodeRaft, 'status'>,
-  transport: NodeTransport,
-): Required<Pick<ProxyView, 'plainNodes' | 'removedNodes'>> {
-  const plain = transport.peers.filter(({ channel }) => channel === 'plain');
-  const ids = members.map(({ id }) => nodeId(id));
-  return {
-    plainNodes: plain.map(({ id }) => id),
-    removedNodes: ids.filter((id) => hasLeft(status, id)),
-  };
+): readonly NodeId[] {
+  return members.map(({ id }) => nodeId(id)).filter((id) => hasLeft(status, id));
 }
 
 /**

@@ -164,7 +164,7 @@ export class NodeSnapshots {
       },
       donors: peers.donors,
       replicas: () => source.takeReaders?.() ?? [],
-      isFirstReleaseLetIn: () => parts.transport.plainLinks === 'allowed',
+      isFirstReleaseLetIn: () => false,
     });
   }
 }

@@ -66,7 +66,6 @@ export class SessionCommands {
       reportedVariables: [...this.#unreported.reportedVariables],
       mayHaveNamedObjects: this.#unreported.mayHaveNamedObjects,
       mayHaveSavepoint: this.#unreported.mayHaveSavepoint,
-      mayHaveSetTransaction: this.#unreported.mayHaveSetTransaction,
     };
   }
 
@@ -158,7 +157,7 @@ export class SessionCommands {
   }
 
   /** See `PreparedStatements.moved`. */
-  moved({ backwardPrograms = [], hadWarnings = true, statementIds }: SessionArrival): number {
+  moved({ backwardPrograms, hadWarnings, statementIds }: SessionArrival): number {
     this.#lost = {
       programs: [...new Set([...(this.#lost?.programs ?? []), ...backwardPrograms])],
       hadWarnings: hadWarnings || this.#lost?.hadWarnings === true,

@@ -76,9 +76,9 @@ export interface SessionArrival {
   /** The new server's ids for `CommandRecord.prepares`; 0 for one that it could not prepare. */
   readonly statementIds: readonly number[];
   /** The next statement must not use these: see `move/previous-statement.ts`. */
-  readonly backwardPrograms?: readonly string[];
+  readonly backwardPrograms: readonly string[];
   /** False if the previous statement is known to have left no warning or error. */
-  readonly hadWarnings?: boolean | undefined;
+  readonly hadWarnings: boolean;
   /** The bound of a read-only session on staleness: see `SessionStaleness`. */
   readonly staleMs?: number | null;
 }
@@ -109,11 +109,10 @@ export interface CommandRecord {
   readonly statementsOnServer: number;
   /** See `SeenVariables`. */
   readonly variableNames: readonly string[];
-  /** See `UnreportedState` for these four fields. */
+  /** See `UnreportedState` for these three fields. */
   readonly mayHaveNamedObjects: boolean;
   readonly mayHaveSavepoint: boolean;
   readonly reportedVariables: readonly string[];
-  readonly mayHaveSetTransaction: boolean;
 }
 
 /** Why the proxy itself ends a session. */

@@ -59,7 +59,7 @@ export class AdministratorReserve {
 
   accept(arrival: Arrival, nowMs: number): void {
     const { origin, socket } = arrival;
-    const network = networkOf(origin?.address ?? '');
+    const network = networkOf(origin.address);
     const waiter = { arrival, network, untilMs: nowMs + this.#options.waitMs };
     if (this.#slots.size < this.#slotsMax) {
       this.#start(waiter);

@@ -73,11 +73,6 @@ export class Backend {
     return this.binding.permission !== null;
   }
 
-  /** Whether the connection leads to another node that has answered in frames. */
-  get isFramed(): boolean {
-    return this.#frames?.isFramed === true;
-  }
-
   get isLocalPrimary(): boolean {
     return this.binding.permission?.kind === 'gate';
   }
@@ -156,11 +151,9 @@ export class Backend {
     }
   }
 
-  /** The node that has forwarded the session has ended it, or its link `isBroken`. */
-  forwarderGone(
-    connectionId: number | null,
-    { isBroken = false }: Pick<SessionSocket, 'isBroken'>,
-  ): void {
+  /** The node that has forwarded the session has ended it, or its link has failed. */
+  forwarderGone(connectionId: number | null, { errored }: Pick<SessionSocket, 'errored'>): void {
+    const isBroken = Boolean(errored);
     if (connectionId === null) return;
     // MySQL would keep the session's locks until the running statement ends.
     if (isBroken && this.#isRunningLocally) void this.#host.main.ask('killAbandoned', connectionId);

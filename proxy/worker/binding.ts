@@ -13,8 +13,6 @@ export interface Binding {
   readonly nodeId: NodeId | null;
   /** Null for another node, whose own gate decides. */
   readonly permission: { readonly kind: EpochKind; readonly epoch: number } | null;
-  /** Version 0.1.0a has no TLS between nodes. True if the other node runs it. */
-  readonly isPlain?: boolean;
 }
 
 export function accessOf(port: PortName): 'read-write' | 'read-only' {
@@ -36,8 +34,7 @@ export function bind(
   if (target === null || target.kind === 'removed') return null;
   if (target.kind === 'remote') {
     const { host, port: targetPort, nodeId } = target;
-    const isPlain = (view.plainNodes ?? []).includes(nodeId);
-    return { host, port: targetPort, nodeId, permission: null, isPlain };
+    return { host, port: targetPort, nodeId, permission: null };
   }
   const kind = access === 'read-write' ? 'gate' : 'read-only';
   const epoch = gate.epoch(kind);
@@ -47,8 +44,7 @@ export function bind(
 
 /** The client's TLS identity to forward to another node: see `SessionMachineOptions`. */
 export function forwardedTlsOf(binding: Binding | null, tls: ClientTls | null): ClientTls | null {
-  if (binding?.permission !== null || tls === null) return null;
-  return binding.isPlain === true ? { certificate: null } : tls;
+  return binding?.permission === null ? tls : null;
 }
 
 /** The error for a session that should not wait for a server at this port; null if it may wait. */

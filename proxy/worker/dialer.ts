@@ -3,7 +3,7 @@ import { lookupBy } from '../../base/host-resolver.ts';
 import type { ProbedVoter } from '../proxy-api.ts';
 import type { Binding } from './binding.ts';
 import { LocalServer } from './local-server.ts';
-import type { NodeLinks } from './node-links.ts';
+import type { NodeDialer } from './node-links.ts';
 import { ServerTls } from './server-tls.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
@@ -16,11 +16,11 @@ export class Dialer {
   readonly sourceHosts: SourceHosts;
   readonly #settings: WorkerSettings;
   readonly #host: SessionHost;
-  readonly #links: NodeLinks | null;
+  readonly #links: NodeDialer;
   readonly #serverTls: ServerTls | null;
   readonly #lookup: LookupFunction;
 
-  constructor(settings: WorkerSettings, host: SessionHost, links: NodeLinks | null) {
+  constructor(settings: WorkerSettings, host: SessionHost, links: NodeDialer) {
     this.#settings = settings;
     this.#host = host;
     this.#links = links;
@@ -29,18 +29,12 @@ export class Dialer {
     this.#lookup = lookupBy((name) => host.main.ask('resolveHost', name));
   }
 
-  forSession(
-    { host, port, nodeId, isPlain }: Binding,
-    { origin, tls }: SessionClient,
-  ): SessionSocket {
-    const { world, nowMs } = this.#host;
-    const node = { host, port, lookup: this.#lookup };
-    // Version 0.1.0a neither sends nor accepts the client's address.
-    if (origin === null || isPlain === true) return world.connect(node);
-    if (nodeId !== null) return this.#links?.dial(node, nodeId, origin) ?? world.connect(node);
+  forSession({ host, port, nodeId }: Binding, { origin, tls }: SessionClient): SessionSocket {
+    if (nodeId !== null)
+      return this.#links.dial({ host, port, lookup: this.#lookup }, nodeId, origin);
     const { address } = origin;
     const { serverSocket: path, requiresTls = false } = this.#settings;
-    const sourceHosts = this.sourceHosts.of(address, nowMs);
+    const sourceHosts = this.sourceHosts.of(address, this.#host.nowMs);
     const connectFrom = (sourceHost: string): SessionSocket =>
       this.sourceHosts.connect({ host, port }, sourceHost, origin.port);
     const isDirect =
@@ -53,7 +47,6 @@ export class Dialer {
   }
 
   forProbes({ host, port, nodeId }: ProbedVoter): SessionSocket {
-    const node = { host, port, lookup: this.#lookup, isForProbes: true };
-    return this.#links?.dialForProbes(node, nodeId) ?? this.#host.world.connect(node);
+    return this.#links.dialForProbes({ host, port, lookup: this.#lookup }, nodeId);
   }
 }

@@ -22,40 +22,37 @@ export interface ReuseEvents {
   onLost(): void;
 }
 
-/**
- * A connection between two nodes, which carries one session at a time. Version 0.4.0 has no
- * heartbeats, so until they are started, bytes pass as they are.
- */
+/** A connection between two nodes, which carries one session at a time. */
 export class ForwardingLink implements Carrier {
   readonly socket: Socket;
-  /** Null if the link ends with its first session. */
+  readonly peer: string;
+  /** Null during the TLS handshake, and once the link is lost. */
   reuse: ReuseEvents | null = null;
-  peer: string | null = null;
-  #heartbeats: LinkHeartbeats | null = null;
+  readonly #heartbeats: LinkHeartbeats;
   #session: SessionLink | null = null;
   /** Gives the session another link. */
   #beginAgain: (() => void) | null = null;
   #onAnswered: (() => void) | null = null;
   #isOver = false;
 
-  constructor(socket: Socket) {
+  constructor(socket: Socket, options: HeartbeatOptions) {
     this.socket = socket;
+    this.peer = options.peer;
+    this.#heartbeats = new LinkHeartbeats(options.silenceMs);
+    this.#startHeartbeats(options);
     socket.on('data', (bytes: Uint8Array) => this.#receive(bytes));
     socket.on('drain', () => this.#session?.continueWriting());
-    socket.on('end', () => (this.#heartbeats === null ? this.#session?.endReading() : this.cut()));
+    socket.on('end', () => this.cut());
     socket.on('error', (error) => this.cut(error));
     socket.on('close', () => this.cut());
   }
 
   get maySend(): boolean {
-    return this.#heartbeats?.maySend ?? !this.socket.writableNeedDrain;
+    return this.#heartbeats.maySend;
   }
 
-  /** Call this before the first bytes of the first session. */
-  startHeartbeats({ peer, clock, silenceMs, hasOutageEnded, onSilent }: HeartbeatOptions): void {
-    const heartbeats = new LinkHeartbeats(silenceMs);
-    this.#heartbeats = heartbeats;
-    this.peer = peer;
+  #startHeartbeats({ clock, hasOutageEnded, onSilent }: HeartbeatOptions): void {
+    const heartbeats = this.#heartbeats;
     const stop = clock.every(heartbeatMs, () => {
       const heartbeat = heartbeats.tick(hasOutageEnded());
       if (heartbeat !== 'silent') return this.#write(heartbeat);
@@ -75,7 +72,7 @@ export class ForwardingLink implements Carrier {
   open(session: SessionLink, header: Uint8Array, beginAgain: () => void): void {
     this.#beginAgain = beginAgain;
     this.carry(session);
-    this.#write(this.#heartbeats?.open(header));
+    this.#write(this.#heartbeats.open(header));
   }
 
   /** Calls back once `open` has been answered, at either end, or the link has failed. */
@@ -85,32 +82,28 @@ export class ForwardingLink implements Carrier {
 
   /** Tells the other node that its session has begun. */
   answer(): void {
-    this.#write(this.#heartbeats?.answer());
+    this.#write(this.#heartbeats.answer());
   }
 
   send(chunks: readonly Uint8Array[]): void {
     const pieces: Uint8Array[] = [];
-    for (const chunk of chunks) pieces.push(...(this.#heartbeats?.send(chunk) ?? [chunk]));
+    for (const chunk of chunks) pieces.push(...this.#heartbeats.send(chunk));
     this.#write(Buffer.concat(pieces));
   }
 
   readMore(): void {
     const heartbeats = this.#heartbeats;
-    if (heartbeats === null) this.socket.resume();
-    else
-      for (let frame = heartbeats.credit(); frame; frame = heartbeats.credit()) this.#write(frame);
+    for (let frame = heartbeats.credit(); frame; frame = heartbeats.credit()) this.#write(frame);
   }
 
-  /** Without `reuse`, the socket closes when the other node has done the same, or is silent. */
-  finish(done?: () => void): void {
-    this.#write(this.#heartbeats?.goodbye());
-    if (this.reuse === null) this.socket.end(() => done?.());
-    else done?.();
+  finish(): void {
+    this.#write(this.#heartbeats.goodbye());
   }
 
   release(): void {
     this.#session = null;
-    if (this.#heartbeats === null) this.cut();
+    // A handshake that nobody waits for may never end.
+    if (this.reuse === null) this.cut();
     else this.finish();
   }
 
@@ -123,7 +116,7 @@ export class ForwardingLink implements Carrier {
   /** Breaks the link without a goodbye. */
   cut(error?: Error): void {
     const session = this.#session;
-    const beginAgain = this.#heartbeats?.mayBeginAgain === true ? this.#beginAgain : null;
+    const beginAgain = this.#heartbeats.mayBeginAgain ? this.#beginAgain : null;
     this.#session = null;
     this.#isOver = true;
     this.socket.destroy();
@@ -137,10 +130,6 @@ export class ForwardingLink implements Carrier {
 
   #receive(bytes: Uint8Array): void {
     const heartbeats = this.#heartbeats;
-    if (heartbeats === null) {
-      if (this.#session?.push(bytes) === false) this.socket.pause();
-      return;
-    }
     if (this.#isOver) return;
     this.#session?.countArrival();
     heartbeats.receive(bytes);
@@ -178,9 +167,9 @@ export class ForwardingLink implements Carrier {
     this.reuse?.onIdle();
   }
 
-  #write(bytes: Uint8Array | null | undefined): void {
+  #write(bytes: Uint8Array | null): void {
     if (bytes && this.socket.writable) this.socket.write(bytes);
-    if (this.#heartbeats?.isUnanswered === false) this.#answered();
+    if (!this.#heartbeats.isUnanswered) this.#answered();
   }
 
   #answered(): void {

@@ -30,7 +30,7 @@ export interface FrontendEvents {
 /** The connection of a session to its client, and the errors that the proxy itself writes to it. */
 export class Frontend {
   readonly socket: SessionSocket;
-  readonly origin: ClientOrigin | null;
+  readonly origin: ClientOrigin;
   readonly peer: string;
   readonly #parted = new PartedClient();
   /** Null unless the client is another node that reads frames. */
@@ -70,8 +70,7 @@ export class Frontend {
   /** `user` is the account that the client has named. */
   sendError(error: ClientError, user: string): void {
     const isDenied = error.code === 'PROXY_ACCESS_DENIED';
-    const address = this.origin?.address ?? '127.0.0.1';
-    const detail = isDenied ? { detail: accessDeniedText(user, address) } : {};
+    const detail = isDenied ? { detail: accessDeniedText(user, this.origin.address) } : {};
     this.send(encodeClientError({ ...error, ...detail }));
   }
 

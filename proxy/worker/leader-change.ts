@@ -89,9 +89,7 @@ export class LeaderChange {
   /** Why a switchover would end the session; null if this node knows of no reason. */
   get obstacle(): string | null {
     const { frontend, machine } = this.#session;
-    // Version 0.1.0 forwards sessions without frames, and version 0.5.0 read-only ones.
-    if (this.#isForwarded && !frontend.isFramed)
-      return 'it comes through a node of an earlier version';
+    if (this.#isForwarded && !frontend.isFramed) return 'it comes through a binlog or gRPC port';
     return machine.moveObstacle;
   }
 
@@ -259,15 +257,14 @@ export class LeaderChange {
   }
 
   get #mayMove(): boolean {
-    const server = this.#session.server();
-    const isServed = server !== null && (server.isLocal || server.isFramed);
+    const isServed = this.#session.server() !== null;
     return isServed && this.#session.machine.isAtMovablePoint && this.obstacle === null;
   }
 
   /** The node of its replica decides whether this transaction may finish. */
   get #isReadingTransaction(): boolean {
-    const isFramed = this.#session.server()?.isFramed === true;
-    return this.#isReader && isFramed && this.#session.machine.inTransaction;
+    const isRemote = this.#session.server()?.isLocal === false;
+    return this.#isReader && isRemote && this.#session.machine.inTransaction;
   }
 
   /** Null unless the session is on the local replica, and that is being promoted. */

@@ -38,7 +38,7 @@ export class LostSessionWatch {
     this.#view = view;
   }
 
-  /** Version 0.4.0 sends no heartbeats, so its sessions are not watched. */
+  /** The connection for a consumer has no heartbeats, and is not watched. */
   add(session: ForwardedSession, { link }: SessionSocket): void {
     if (link === undefined) return;
     this.#sessions.set(session, {

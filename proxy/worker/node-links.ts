@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { type Clock, SystemClock } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
 import { CoalescingClock } from '../../base/coalescing-clock.ts';
 import { dialOutsideReserve } from '../../base/descriptors.ts';
 import { bypassStreams } from '../../base/direct-socket.ts';
@@ -8,15 +8,10 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { SilentHosts } from '../../base/silent-hosts.ts';
-import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
+import { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { HandshakeFacts } from '../core/idle-links.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
-import { framedLinkProtocol } from '../core/wire/link-frames.ts';
-import {
-  heartbeatLinkProtocol,
-  readerFramesProtocol,
-  reusableLinkProtocol,
-} from '../core/wire/link-heartbeats.ts';
+import { sessionProtocol } from '../core/wire/link-heartbeats.ts';
 import type { ProxyView } from '../proxy-api.ts';
 import type { ConnectionCount } from './connection-spread.ts';
 import { ForwardingLink } from './forwarding-link.ts';
@@ -25,30 +20,22 @@ import { LinkReuse } from './link-reuse.ts';
 import { probeProtocol } from './probe-link.ts';
 import { SessionLink } from './session-link.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
-import type { WorkerSettings } from './worker-messages.ts';
 
-/**
- * Version 0.1.0a has no TLS between nodes, and waits silently for a greeting. Newer nodes send
- * first. One that takes longer than this is mistaken for an old node, and connects again.
- */
-const silenceMs = 100;
-const readerProtocols = [reusableLinkProtocol, readerFramesProtocol];
-const heartbeatProtocols = [...readerProtocols, heartbeatLinkProtocol];
-const protocols = { ALPNProtocols: [...heartbeatProtocols, framedLinkProtocol] };
-/** Version 0.3.0 would log a failed handshake if it were offered no protocol that it knows. */
-const allProtocols = { ALPNProtocols: [probeProtocol, ...protocols.ALPNProtocols] };
+/** What a connection from another node brings. */
+export type Forwarded =
+  | { readonly kind: 'probes'; readonly socket: SessionSocket }
+  | {
+      /**
+       * A `session` comes from a proxy, and reads the frames of `link-frames.ts`. A node that logs
+       * in for a `consumer` of its binlog or gRPC port names no protocol, and reads MySQL's bytes.
+       */
+      readonly kind: 'session' | 'consumer';
+      readonly socket: SessionSocket;
+      readonly origin: ClientOrigin;
+    };
 
-export interface Forwarded {
-  readonly socket: SessionSocket;
-  /** Null if the node does not send the client's address. */
-  readonly origin: ClientOrigin | null;
-  /** See `link-frames.ts`. Version 0.1.0 reads no frames. */
-  readonly readsFrames?: boolean;
-  /** The same for a read-only session. Version 0.5.0 reads no frames for it. */
-  readonly readsReaderFrames?: boolean;
-  /** The connection carries term probes instead of a session. */
-  readonly isForProbes?: boolean;
-}
+/** Opens a worker's connections to other nodes. The simulation replaces it. */
+export type NodeDialer = Pick<NodeLinks, 'dial' | 'dialForProbes'>;
 
 export interface NodeLinksOptions {
   readonly credentials: NodeCredentials;
@@ -59,12 +46,6 @@ export interface NodeLinksOptions {
   readonly log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void;
 }
 
-export interface AcceptOptions {
-  readonly count: ConnectionCount;
-  /** True while the cluster has nodes without TLS. */
-  isPlainAllowed(): boolean;
-}
-
 /**
  * The connections that forward sessions between nodes. They use mutual TLS, and each session begins
  * with a PROXY protocol header that has the client's address.
@@ -73,7 +54,7 @@ export class NodeLinks {
   readonly #options: NodeLinksOptions;
   readonly #acceptor: TlsAcceptor;
   readonly #clock: Clock;
-  /** Watches the links with nodes up to version 0.4.0, which have no heartbeats. */
+  /** Watches the connections for consumers, which have no heartbeats. */
   readonly #silentHosts: SilentHosts;
   readonly #reuse: LinkReuse;
   #credentials: NodeCredentials;
@@ -89,7 +70,8 @@ export class NodeLinks {
     this.#clock = new CoalescingClock(options.clock);
     this.#silentHosts = new SilentHosts(options.linkSilenceMs);
     this.#reuse = new LinkReuse(options.clock, options.workers);
-    const tls = { ...acceptOptions(() => this.#credentials), ...allProtocols };
+    const ALPNProtocols = [probeProtocol, sessionProtocol];
+    const tls = { ...acceptOptions(() => this.#credentials), ALPNProtocols };
     this.#acceptor = new TlsAcceptor(tls, (error, socket) => {
       socket.destroy();
       if (codeOf(error) !== 'ECONNRESET')
@@ -150,106 +132,92 @@ export class NodeLinks {
 
   #connect(address: ServerAddress, peer: string, route: string): ForwardingLink {
     const { generation } = this.#reuse.idle;
-    const socket = connect({ ...address, ...dialOptions(this.#credentials, peer), ...protocols });
-    const link = new ForwardingLink(dialOutsideReserve(socket).setNoDelay(true));
+    const socket = this.#dial(address, peer, sessionProtocol);
+    const link = this.#linkOn(dialOutsideReserve(socket), peer);
     socket.once('secureConnect', () => {
-      bypassStreams(socket);
-      this.#watch(link, socket, peer);
-      if (socket.alpnProtocol !== reusableLinkProtocol) return;
       const validUntilMs = socket.getPeerX509Certificate()?.validToDate.getTime() ?? 0;
-      this.#reuse.add({ link, peer, route, generation, validUntilMs }, null);
+      if (!socket.destroyed) this.#reuse.add({ link, peer, route, generation, validUntilMs }, null);
     });
     return link;
   }
 
-  /** Connects to a voter for term probes. The connection closes if that node knows none. */
+  /** Connects to a voter for term probes. */
   dialForProbes(address: ServerAddress, nodeId: string): SessionSocket {
-    const tls = { ...dialOptions(this.#credentials, nodeId), ...allProtocols };
+    return this.#dial(address, nodeId, probeProtocol);
+  }
+
+  #dial(address: ServerAddress, peer: string, protocol: string): TLSSocket {
+    const tls = { ...dialOptions(this.#credentials, peer), ALPNProtocols: [protocol] };
     const socket = connect({ ...address, ...tls }, () => {
-      if (socket.alpnProtocol !== probeProtocol) socket.end();
-      else bypassStreams(socket);
+      if (socket.alpnProtocol === protocol) bypassStreams(socket);
+      else socket.destroy();
     });
     return socket.setNoDelay(true);
   }
 
   /** Accepts a connection from another node, and calls back for each client that it brings. */
-  accept(
-    socket: Socket,
-    { count, isPlainAllowed }: AcceptOptions,
-    onAccepted: (forwarded: Forwarded) => void,
-  ): void {
+  accept(socket: Socket, count: ConnectionCount, onAccepted: (forwarded: Forwarded) => void): void {
     const { generation } = this.#reuse.idle;
     const destroy = (): void => void socket.destroy();
-    const silence = setInterval(() => {
-      if (isPlainAllowed()) settle({ socket, origin: null });
-    }, silenceMs);
-    const forget = (): void => clearInterval(silence);
     const settle = (forwarded: Forwarded): void => {
-      forget();
-      socket.off('data', onFirst).off('end', destroy);
+      socket.off('end', destroy);
       onAccepted(forwarded);
     };
-    const onFirst = (bytes: Buffer): void => {
-      clearInterval(silence);
-      socket.off('data', onFirst).pause();
-      socket.unshift(bytes);
-      if (!beginsTls(bytes)) {
-        destroy();
-        return;
-      }
-      this.#acceptor.accept(socket, (secured) => {
-        secured.on('error', () => secured.destroy());
-        const certificate = this.#admit(secured);
-        if (certificate === null) return;
-        bypassStreams(secured);
-        const serving = { count, onAccepted };
-        if (secured.alpnProtocol === probeProtocol)
-          settle({ socket: secured, origin: null, isForProbes: true });
-        else
-          readHeader(secured, (origin) =>
-            settle(this.#serve(secured, { ...certificate, generation }, serving)(origin)),
-          );
-      });
+    const onSecured = (secured: TLSSocket): void => {
+      secured.on('error', () => secured.destroy());
+      const certificate = this.#admit(secured);
+      if (certificate === null) return;
+      bypassStreams(secured);
+      if (secured.alpnProtocol === probeProtocol) settle({ kind: 'probes', socket: secured });
+      else
+        readHeader(secured, (origin) => {
+          if (origin === null) secured.destroy();
+          else if (secured.alpnProtocol !== sessionProtocol)
+            settle(this.#consumer(secured, origin));
+          else this.#serve(secured, { ...certificate, generation }, { count, origin, settle });
+        });
     };
-    socket.on('data', onFirst).on('error', destroy).on('end', destroy).once('close', forget);
+    // A test of the port sends nothing, and needs no TLS.
+    socket.once('data', (bytes: Buffer) => {
+      socket.pause().unshift(bytes);
+      this.#acceptor.accept(socket, onSecured);
+    });
+    socket.on('error', destroy).on('end', destroy);
   }
 
-  /** Returns the function that begins a session on this link. */
+  #consumer(socket: TLSSocket, origin: ClientOrigin): Forwarded {
+    this.#silentHosts.watch(socket);
+    return { kind: 'consumer', socket, origin };
+  }
+
+  /** Begins the first session of a link, and those that follow it. */
   #serve(
     secured: TLSSocket,
     facts: Omit<HandshakeFacts, 'route'>,
-    { count, onAccepted }: { count: ConnectionCount; onAccepted(forwarded: Forwarded): void },
-  ): (origin: ClientOrigin | null) => Forwarded {
-    const protocol = secured.alpnProtocol || '';
-    const readsFrames = protocols.ALPNProtocols.includes(protocol);
-    const readsReaderFrames = readerProtocols.includes(protocol);
-    const link = new ForwardingLink(secured);
-    const begin = (origin: ClientOrigin | null): Forwarded => {
+    first: { count: ConnectionCount; origin: ClientOrigin; settle(forwarded: Forwarded): void },
+  ): void {
+    const { count, settle } = first;
+    const link = this.#linkOn(secured, facts.peer);
+    const onSession = (origin: ClientOrigin): void => {
       const socket = new SessionLink();
       link.carry(socket);
-      return { socket, origin, readsFrames, readsReaderFrames };
+      settle({ kind: 'session', socket, origin });
     };
-    this.#watch(link, secured, facts.peer);
-    const onSession = (origin: ClientOrigin): void => onAccepted(begin(origin));
-    if (protocol === reusableLinkProtocol)
-      this.#reuse.add({ ...facts, link, route: null }, { count, onSession });
-    return begin;
+    this.#reuse.add({ ...facts, link, route: null }, { count, onSession });
+    onSession(first.origin);
   }
 
-  #watch(link: ForwardingLink, socket: TLSSocket, peer: string): void {
-    const { linkSilenceMs, log } = this.#options;
-    const hasOutageEnded = (): boolean =>
-      this.#clock.monotonicMs() - (this.#returnedAtMs.get(peer) ?? -Infinity) < linkSilenceMs;
-    const onSilent = (): void => log('forwarded-session-silent', { peer });
-    if (heartbeatProtocols.includes(socket.alpnProtocol || ''))
-      link.startHeartbeats({
-        peer,
-        clock: this.#clock,
-        silenceMs: linkSilenceMs,
-        hasOutageEnded,
-        onSilent,
-      });
-    else this.#silentHosts.watch(socket);
+  #linkOn(socket: Socket, peer: string): ForwardingLink {
+    const { linkSilenceMs: silenceMs, log } = this.#options;
+    const clock = this.#clock;
+    return new ForwardingLink(socket, {
+      peer,
+      clock,
+      silenceMs,
+      hasOutageEnded: () =>
+        clock.monotonicMs() - (this.#returnedAtMs.get(peer) ?? -Infinity) < silenceMs,
+      onSilent: () => log('forwarded-session-silent', { peer }),
+    });
   }
 
   /** Null if the node is refused. */
@@ -265,14 +233,4 @@ export class NodeLinks {
     secured.once('close', () => this.#accepted.delete(secured));
     return { peer: node, validUntilMs: Date.parse(validTo) };
   }
-}
-
-/** Null if nodes forward without TLS. */
-export function nodeLinks(
-  { nodeCredentials, limits: { linkSilenceMs }, workers }: WorkerSettings,
-  log: NodeLinksOptions['log'],
-): NodeLinks | null {
-  if (nodeCredentials === null) return null;
-  const clock = new SystemClock();
-  return new NodeLinks({ credentials: nodeCredentials, clock, linkSilenceMs, workers, log });
 }

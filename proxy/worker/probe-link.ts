@@ -4,7 +4,7 @@ import type { SessionSocket } from './session-socket.ts';
 // The two ends of a connection for term probes. A question is one byte. The answer is the voter's
 // term and incarnation, as two doubles. The voter also sends one as its greeting.
 
-/** The ALPN name of such a connection. Version 0.3.0 does not accept it. */
+/** The ALPN name of such a connection. */
 export const probeProtocol = 'binraft-term-1';
 
 const question = Uint8Array.of(0x3f);

@@ -6,8 +6,7 @@ import type { SessionSocket } from './session-socket.ts';
 
 /** The identity of a session's client. */
 export interface SessionClient {
-  /** Null if another node has forwarded the session without the client's address. */
-  readonly origin: ClientOrigin | null;
+  readonly origin: ClientOrigin;
   /** The client's TLS identity. It is read after the handshake response. */
   readonly tls: () => ClientTls | null;
 }
@@ -22,8 +21,7 @@ export interface Arrival extends Pick<SessionClient, 'origin'> {
   readonly hasCapacityFor?: (user: string) => boolean;
 }
 
-/** The address and port of the client, or of the forwarding node if it did not send them. */
-export function peerOf({ origin, socket }: Arrival): string {
-  const address = origin?.address ?? socket.remoteAddress ?? '';
-  return addressText(address, origin?.port ?? socket.remotePort ?? 0);
+/** The address and port of the client. */
+export function peerOf({ origin }: Arrival): string {
+  return addressText(origin.address, origin.port);
 }

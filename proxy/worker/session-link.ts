@@ -4,14 +4,14 @@ import type { HeartbeatLink, SessionSocket } from './session-socket.ts';
 
 /** The link between two nodes, as its session uses it. */
 export interface Carrier {
-  /** The node at the other end; null unless the link has heartbeats. */
-  readonly peer: string | null;
+  /** The node at the other end. */
+  readonly peer: string;
   readonly maySend: boolean;
   send(chunks: readonly Uint8Array[]): void;
   /** The session has read what it was given. */
   readMore(): void;
   /** The session sends nothing more, but still reads. */
-  finish(done: () => void): void;
+  finish(): void;
   /** The session has ended. */
   release(): void;
   cut(): void;
@@ -33,13 +33,9 @@ export class SessionLink extends Duplex implements SessionSocket {
     super({ allowHalfOpen: false });
   }
 
-  get isBroken(): boolean {
-    return this.errored !== null;
-  }
-
   get link(): HeartbeatLink | undefined {
-    const peer = this.#carrier?.peer ?? null;
-    if (peer === null) return undefined;
+    if (this.#carrier === null) return undefined;
+    const { peer } = this.#carrier;
     return { peer, arrivals: () => this.#arrivals, cut: () => this.#carrier?.cut() };
   }
 
@@ -71,8 +67,8 @@ export class SessionLink extends Duplex implements SessionSocket {
   }
 
   override _final(done: () => void): void {
-    if (this.#carrier === null) done();
-    else this.#carrier.finish(done);
+    this.#carrier?.finish();
+    done();
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
@@ -105,15 +101,11 @@ export class SessionLink extends Duplex implements SessionSocket {
     done();
   }
 
-  endReading(): void {
-    this.#hasEnded = true;
-    this.push(null);
-  }
-
   /** The other node has said goodbye. The session may still read what has arrived. */
   detach(): void {
     this.#carrier = null;
-    this.endReading();
+    this.#hasEnded = true;
+    this.push(null);
     this.continueWriting();
   }
 

@@ -91,8 +91,6 @@ export class SessionMove implements QueuedMove {
       const state = from instanceof Backend ? await this.#leave(from) : from;
       if (typeof state === 'string') return { kind: 'failed', reason: state };
       if (isForwarding(this.#session.port)) return { kind: 'read', state };
-      if (state.previous === undefined && this.#session.machine.record.mayHaveSetTransaction)
-        return { kind: 'failed', reason: 'SET TRANSACTION may still be in effect' };
       return await this.#inTurn(this.#host.arrivals, () => this.#arrive(state));
     } catch (thrown) {
       return { kind: 'failed', reason: messageWithoutValues(messageOf(thrown)) };
@@ -216,11 +214,6 @@ export class SessionMove implements QueuedMove {
       ...login,
       choices: record.choices,
       answer: (payload, sequence) => {
-        if (!server.isLocal && !server.isFramed)
-          throw new MySqlConnectionError(
-            'MYSQL_AUTH_UNSUPPORTED',
-            'the new server has a node of an earlier version',
-          );
         const greetedId = server.isLocal ? null : record.greetedId;
         return movedAnswer({
           payload,
@@ -244,14 +237,9 @@ export class SessionMove implements QueuedMove {
     if (dialogue.isBroken)
       throw new MySqlConnectionError('MYSQL_CONNECTION_LOST', 'it was cut off');
     this.#current = null;
-    const backwardPrograms = state.previous?.backwardPrograms ?? ['found_rows'];
+    const { backwardPrograms, hadWarnings } = state.previous;
     const staleMs = this.#isReader ? restoredBound(state.statements) : null;
-    const arrival = {
-      backwardPrograms,
-      hadWarnings: state.previous?.hadWarnings,
-      staleMs,
-      statementIds,
-    };
+    const arrival = { backwardPrograms, hadWarnings, staleMs, statementIds };
     return { kind: 'arrived', server, connectionId, arrival };
   }
 

@@ -17,9 +17,9 @@ export interface SessionSocket {
   /** The error with which the TLS layer has turned the client away, if it has. */
   readonly refusal?: ClientErrorCode | null;
   readonly destroyed: boolean;
-  /** Only between nodes: the connection has failed, and the other node did not end the session. */
-  readonly isBroken?: boolean;
-  /** Only between nodes that exchange heartbeats. */
+  /** Set if the connection has failed. Between nodes, the other node did not end the session. */
+  readonly errored?: Error | null;
+  /** Only for a session that the proxy of another node forwards. */
   readonly link?: HeartbeatLink | undefined;
   readonly writableNeedDrain: boolean;
   on(event: 'data', listener: (bytes: Uint8Array) => void): unknown;
@@ -67,8 +67,6 @@ export interface ServerAddress {
   /** The server's Unix socket, which is used in place of the port. */
   readonly path?: string;
   readonly lookup?: LookupFunction;
-  /** The connection carries term probes instead of a session. */
-  readonly isForProbes?: boolean;
 }
 
 /** A worker's environment, which the simulation replaces: clock, network and commit forecasts. */

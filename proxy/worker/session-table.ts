@@ -24,7 +24,7 @@ import type { IdleWatch } from './idle-watch.ts';
 import { LeavingReaders } from './leaving-readers.ts';
 import { LostSessionWatch } from './lost-session-watch.ts';
 import { MainRequests } from './main-requests.ts';
-import { type NodeLinks, nodeLinks } from './node-links.ts';
+import type { NodeDialer } from './node-links.ts';
 import { ReadSampler } from './read-sampler.ts';
 import { refuseClient } from './refuse-client.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
@@ -78,8 +78,6 @@ export class SessionTable implements SessionHost {
   readonly #sessions = new Set<Session>();
   readonly #listing = new SessionListing();
   readonly #unfinished = new UnfinishedLogins();
-  /** The TLS links to and from other nodes; null if nodes forward without TLS. */
-  readonly links: NodeLinks | null;
   readonly #lost: LostSessionWatch;
   readonly #hold: WorkerHold;
   readonly #rounds: RoundQueue;
@@ -99,7 +97,12 @@ export class SessionTable implements SessionHost {
   #drainStage: DrainStage = 'none';
   #survey: Promise<Survey | null> | null = null;
 
-  constructor(settings: WorkerSettings, post: (message: FromWorker) => void, world: SessionWorld) {
+  constructor(
+    settings: WorkerSettings,
+    post: (message: FromWorker) => void,
+    world: SessionWorld,
+    links: NodeDialer,
+  ) {
     this.#settings = settings;
     this.#passwords = settings.passwords;
     this.world = world;
@@ -144,8 +147,7 @@ export class SessionTable implements SessionHost {
     this.reservedUsers = settings.reservedUsers;
     this.administrator = settings.administrator;
     this.serverSettings = settings.serverSettings;
-    this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
-    this.#dialer = new Dialer(settings, this, this.links);
+    this.#dialer = new Dialer(settings, this, links);
     this.#lost = new LostSessionWatch(settings.worker, this, () => this.#view);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
@@ -184,13 +186,8 @@ export class SessionTable implements SessionHost {
     return this.isEmpty && this.readers.stage === 'none' && this.audit?.isIdle !== false;
   }
 
-  /** `origin` is the client's address; null if the forwarding node did not send it. */
-  accept(
-    client: SessionSocket,
-    port: PortName,
-    origin: ClientOrigin | null,
-    readsFrames = false,
-  ): void {
+  /** `origin` is the client's address. */
+  accept(client: SessionSocket, port: PortName, origin: ClientOrigin, readsFrames = false): void {
     const isFramed = readsFrames && isForwarding(port);
     const arrival = { socket: client, port, origin, readsFrames: isFramed };
     const reserve = this.#reserves.get(port);
@@ -251,7 +248,7 @@ export class SessionTable implements SessionHost {
     });
   }
 
-  receive(message: Exclude<ToWorker, { readonly kind: 'close' }>): void {
+  receive(message: Exclude<ToWorker, { readonly kind: 'certificates' | 'close' }>): void {
     switch (message.kind) {
       case 'confirmed':
         this.#rounds.releaseConfirmed();
@@ -296,10 +293,6 @@ export class SessionTable implements SessionHost {
         break;
       case 'statements':
         this.audit?.followStatements(message.batch);
-        break;
-      case 'certificates':
-        if (message.certificates.nodeCredentials !== null)
-          this.links?.renew(message.certificates.nodeCredentials);
         break;
       case 'drain':
         this.#drainStage = message.stage;
@@ -361,11 +354,6 @@ export class SessionTable implements SessionHost {
     return this.#dialer.forSession(binding, client);
   }
 
-  /** Other nodes may forward sessions without TLS. */
-  get hasPlainNodes(): boolean {
-    return (this.#view.plainNodes ?? []).length > 0;
-  }
-
   refusalOf(port: PortName): ClientErrorCode | null {
     return refusalOf(port, this.#view);
   }
@@ -418,7 +406,6 @@ export class SessionTable implements SessionHost {
   #follow(view: ProxyView): void {
     this.#view = view;
     this.#probeWith(view.probeQuorum);
-    this.links?.follow(view);
     this.#forEach((session) => session.reconsider());
   }
 

@@ -22,7 +22,7 @@ export class UnfinishedLogins {
   readonly #logins = new Map<Session, Unfinished>();
 
   add(session: Session, { origin }: Arrival, nowMs: number): void {
-    const network = networkOf(origin?.address ?? '');
+    const network = networkOf(origin.address);
     this.#logins.set(session, { session, network, sinceMs: nowMs });
   }
 

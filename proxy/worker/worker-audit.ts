@@ -93,7 +93,7 @@ export class WorkerAudit {
 
   /** Undefined for a session that the proxy of another node forwards, and records itself. */
   listenerFor(id: number, arrival: Arrival, view: SessionView): AuditListener | undefined {
-    const isRelayed = isForwarding(arrival.port) && arrival.origin?.isRelayed === true;
+    const isRelayed = isForwarding(arrival.port) && arrival.origin.isRelayed === true;
     if (isForwarding(arrival.port) && !isRelayed) return undefined;
     const port = isRelayed ? 'binlog' : accessOf(arrival.port);
     const who = { port, session: `${this.#idPrefix}-${id}`, client: peerOf(arrival) } as const;

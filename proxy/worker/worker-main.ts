@@ -14,7 +14,7 @@ import { type ConnectionCount, ConnectionSpread } from './connection-spread.ts';
 import { readHeader } from './header-reader.ts';
 import { Listeners } from './listeners.ts';
 import { Networks } from './networks.ts';
-import type { Forwarded } from './node-links.ts';
+import { NodeLinks } from './node-links.ts';
 import { answerProbes } from './probe-link.ts';
 import { portFullError } from './refuse-client.ts';
 import type { SessionSocket } from './session-socket.ts';
@@ -34,6 +34,7 @@ class ProxyWorker {
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #table: SessionTable;
+  readonly #links: NodeLinks;
   #tls: TlsAcceptor | null;
   readonly #balancers: Networks;
   readonly #listeners: Listeners;
@@ -44,7 +45,14 @@ class ProxyWorker {
     this.#settings = settings;
     this.#post = post;
     this.#balancers = new Networks(settings.balancers);
-    this.#table = new SessionTable(settings, post, systemWorld);
+    this.#links = new NodeLinks({
+      credentials: settings.nodeCredentials,
+      clock: new SystemClock(),
+      linkSilenceMs: settings.limits.linkSilenceMs,
+      workers: settings.workers,
+      log: (event, fields) => this.#table.log(event, fields),
+    });
+    this.#table = new SessionTable(settings, post, systemWorld, this.#links);
     this.#tls = this.#acceptorFor(settings);
     const spread = new ConnectionSpread(spreadLinks, this.#accept.bind(this));
     this.#listeners = new Listeners(settings.addresses, (name) =>
@@ -62,12 +70,18 @@ class ProxyWorker {
   }
 
   receive(message: ToWorker): void {
+    if (message.kind === 'view') this.#links.follow(message.view);
     if (message.kind === 'close') this.#close();
+    else if (message.kind === 'certificates') this.#renew(message.certificates);
     else this.#table.receive(message);
-    // Handshakes in progress finish with the previous certificate.
-    if (message.kind === 'certificates') this.#tls = this.#acceptorFor(message.certificates);
     if (message.kind === 'drain') this.#setDrained(message.stage !== 'none');
     if (!this.#table.isIdle) this.#keepSweeping();
+  }
+
+  /** Handshakes in progress finish with the previous certificates. */
+  #renew(certificates: ProxyCertificates): void {
+    this.#tls = this.#acceptorFor(certificates);
+    this.#links.renew(certificates.nodeCredentials);
   }
 
   #setDrained(isDrained: boolean): void {
@@ -96,7 +110,7 @@ class ProxyWorker {
 
   #lackedDescriptor(): void {
     this.#table.gate.countRefused();
-    this.#table.links?.closeIdle();
+    this.#links.closeIdle();
   }
 
   #accept(socket: Socket, name: PortName, count: ConnectionCount): void {
@@ -123,16 +137,13 @@ class ProxyWorker {
   #acceptForwarded(socket: Socket, name: PortName, count: ConnectionCount): void {
     const pending = this.#pendingAt(name);
     pending.add(socket);
-    const { links } = this.#table;
-    const accept = ({ socket: client, origin, isForProbes, ...node }: Forwarded): void => {
-      const readsFrames = name === 'forwardReadOnly' ? node.readsReaderFrames : node.readsFrames;
+    this.#links.accept(socket, count, (forwarded) => {
       pending.loggedIn(socket);
       this.#keepSweeping();
-      if (isForProbes) answerProbes(client, this.#table.gate);
-      else this.#table.accept(client, name, origin, readsFrames);
-    };
-    if (links === null) accept({ socket, origin: null });
-    else links.accept(socket, { count, isPlainAllowed: () => this.#table.hasPlainNodes }, accept);
+      const { kind, socket: client } = forwarded;
+      if (kind === 'probes') answerProbes(client, this.#table.gate);
+      else this.#table.accept(client, name, forwarded.origin, kind === 'session');
+    });
   }
 
   #acceptBalanced(socket: Socket, name: PortName, pending: PendingLogins): void {
@@ -156,7 +167,7 @@ class ProxyWorker {
   #close(): void {
     this.#keepSweeping();
     this.#listeners.close();
-    this.#table.links?.close();
+    this.#links.close();
     this.#table.close();
     const deadlineMs = this.#table.nowMs + closeMs;
     const timer = setInterval(() => {

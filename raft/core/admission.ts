@@ -48,16 +48,15 @@ function withDisks(
 }
 
 /**
- * Version 0.1.0a recorded no disk ids. Its log gets them all at once, which raises the format.
- * Every member must have reported its disk, which proves that it runs a newer version, and the
- * operator must have finished the upgrade. Until then, a member that lost its disk cannot vote.
+ * A log that version 0.1.0a wrote has no disk ids. It gets them all at once, when every member has
+ * reported its disk. Until then, a member that lost its disk cannot vote.
  */
 function mayRecordDiskIds(
   state: RaftState,
   leader: LeaderState,
   members: readonly Member[],
 ): boolean {
-  return !state.isUpgrading && members.every(({ id }) => diskOf(state, leader, id) !== null);
+  return members.every(({ id }) => diskOf(state, leader, id) !== null);
 }
 
 function withDisk(state: RaftState, leader: LeaderState, member: Member): Member {

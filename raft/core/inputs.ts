@@ -12,8 +12,7 @@ export type PortSign = 'accepted' | 'refused' | 'closed';
 
 /** An event for the Raft state machine, which itself does no I/O and reads no clock. */
 export type Input =
-  /** `isUpgrading`: see `RaftState.isUpgrading`. */
-  | { readonly kind: 'tick'; readonly isUpgrading?: boolean }
+  | { readonly kind: 'tick' }
   /** This process did not run for so many ticks, which are not made up for. */
   | { readonly kind: 'stalled'; readonly ticks: number }
   /** A leader appends an empty entry, whose commit shows that the disks of a majority work. */

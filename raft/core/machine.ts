@@ -120,7 +120,6 @@ export class RaftMachine {
 function receive(state: RaftState, input: Input): void {
   switch (input.kind) {
     case 'tick':
-      state.isUpgrading = input.isUpgrading === true;
       receiveTick(state);
       break;
     case 'stalled':

@@ -5,7 +5,7 @@ import { type NodeId, term } from './types.ts';
 
 // A ping shows that a voter can be reached in both directions. Unlike a heartbeat, it resets no
 // election timer, and its answer confirms no read and no lease. It is a request for a read index of
-// term 0, which has no leader. So every node answers with a refusal, also one of version 0.3.0.
+// term 0, which has no leader. So every node answers with a refusal.
 
 /** The ids of reads begin at 1. */
 export const pingReadId = 0;

@@ -86,8 +86,6 @@ export class RaftState {
   ranks: ReadonlyMap<string, number> = new Map();
   /** The local MySQL needs seconds for the rest of the log, however few its entries are. */
   isLagging = false;
-  /** The operator has not ended an upgrade yet, so version 0.1.0a must still read the log. */
-  isUpgrading = false;
   /** See `RaftConfig.needsBootstrapPermit`. */
   hasBootstrapPermit = false;
   /** The newest quorum round seen from the leader of the current term. */

@@ -42,20 +42,8 @@ export function areRelated(one: LogOrigin, other: LogOrigin): boolean {
 }
 
 /**
- * Whether a configuration that another node reports is a later or an earlier one of this node's
- * cluster. Another cluster may list this node's disk as a learner after a mere greeting, but gives
- * it a vote only once it holds that cluster's log.
- */
-export function isOfSameCluster(reported: Membership, own: Membership, ownDisk: string): boolean {
-  const theirs = votingDisks(reported);
-  const ours = [...new Set(votingDisks(own))];
-  const shared = ours.filter((disk) => theirs.includes(disk));
-  return theirs.includes(ownDisk) || 2 * shared.length > ours.length;
-}
-
-/**
  * Whether the votes have only moved between the members of this configuration, as between two
- * zones. One disk proves nothing: a leader of version 0.5.0 admits that of any founder.
+ * zones. One disk proves nothing: a log of version 0.5.0 can list that of any founder as a learner.
  */
 export function haveVotesMoved(origin: LogOrigin, membership: Membership): boolean {
   return origin.disks.filter((disk) => namesDisk(membership, disk)).length > 1;

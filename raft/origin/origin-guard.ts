@@ -2,25 +2,21 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { StateFile } from '../../base/state-file.ts';
 import type { Disk } from '../core/disk.ts';
-import { isVoting, type Membership, membersMax } from '../core/membership.ts';
+import { isVoting, membersMax } from '../core/membership.ts';
 import { bootstrapIndex } from '../core/membership-history.ts';
-import type { Introduction, Message } from '../core/messages.ts';
+import type { Message } from '../core/messages.ts';
 import type { NodeId } from '../core/types.ts';
 import type { RaftStatus } from '../raft-api.ts';
 import {
   areRelated,
   currentOrigin,
   haveVotesMoved,
-  isOfSameCluster,
   type LogOrigin,
   namesDisk,
   originOfFounding,
   originText,
 } from './log-origin.ts';
 import { writeOriginRecord } from './origin-file.ts';
-
-/** The origin in a hello: null without a log, and `unsaid` up to version 0.5.0. */
-export type AnnouncedOrigin = LogOrigin | null | 'unsaid';
 
 /** Decides on each message of one connection. `reconnect` ends it, so that the peer dials again. */
 export type MessageFilter = (message: Message) => 'deliver' | 'drop' | 'reconnect';
@@ -33,19 +29,11 @@ export interface OriginGuardOptions {
   /** The peers that had another cluster's log when they last connected. The guard updates it. */
   readonly foreignPeers: Set<NodeId>;
   readonly status: () => RaftStatus;
-  /** Asks a peer for its newest configuration. Null if it does not answer. Never rejects. */
-  readonly membershipOf: (peer: NodeId) => Promise<Membership | null>;
   /** Ends the connection to this peer. For null, ends all in both directions. */
   readonly reconnect: (peer: NodeId | null) => void;
   /** See `isOutnumberedFounder`. */
   readonly onBarred: (isBarred: boolean) => void;
   readonly logger: Logger;
-}
-
-/** A peer of version 0.5.0 or earlier that votes with a disk which this node does not know. */
-interface UnknownVoter {
-  readonly introduction: Introduction;
-  isBeingAsked: boolean;
 }
 
 /** Why a connection is refused. */
@@ -63,8 +51,6 @@ export class OriginGuard {
   readonly #options: OriginGuardOptions;
   #recorded: LogOrigin | null;
   readonly #foreign: Set<NodeId>;
-  /** They count as foreign, until they have said what their configuration is. */
-  readonly #unknownVoters = new Map<NodeId, UnknownVoter>();
   /** The origin of a leader is being recorded, before this node takes anything of its log. */
   #isJoining = false;
   #isBarred = false;
@@ -89,11 +75,6 @@ export class OriginGuard {
     return this.#foreign.has(peer);
   }
 
-  /** Whether the peer only counts as foreign while it is asked for its configuration. */
-  isInDoubt(peer: NodeId): boolean {
-    return this.#unknownVoters.get(peer)?.isBeingAsked === true;
-  }
-
   /** Call this at the start, and in each turn in which Raft's status changes. */
   follow(status: RaftStatus): void {
     if (status.membershipIndex !== this.#seenMembershipIndex) this.#readMembership(status);
@@ -103,10 +84,8 @@ export class OriginGuard {
     this.#options.onBarred(isBarred);
   }
 
-  /** Takes the hello of a new connection. Returns null to refuse it. */
-  admit(peer: NodeId, announced: AnnouncedOrigin): MessageFilter | null {
-    this.#unknownVoters.delete(peer);
-    if (announced === 'unsaid') return this.#filterByIntroduction(peer);
+  /** Takes the origin in a hello, which is null without a log. Returns null to refuse it. */
+  admit(peer: NodeId, announced: LogOrigin | null): MessageFilter | null {
     const isForeign = announced !== null && this.#isForeignOrigin(announced);
     this.#setForeign(peer, isForeign);
     return isForeign ? null : (message) => this.#screen(message, announced);
@@ -115,7 +94,6 @@ export class OriginGuard {
   /** The peer has refused a hello of this node for its origin. */
   refusedBy(peer: NodeId): void {
     this.#setForeign(peer, true);
-    void this.#ask(peer);
   }
 
   /** Settles when the file has all that is known so far. */
@@ -165,73 +143,6 @@ export class OriginGuard {
     this.#options.reconnect(null);
   }
 
-  /**
-   * A node of version 0.5.0 or earlier is judged by the introduction with which its connection
-   * begins. It would dial again at once if it were refused, so its messages are dropped instead.
-   */
-  #filterByIntroduction(peer: NodeId): MessageFilter {
-    let introduction: Introduction | null = null;
-    let origin: LogOrigin | null = null;
-    let wasIntroductionDropped = false;
-    return (message) => {
-      if (message.kind === 'introduction') {
-        introduction = message;
-        origin = originIn(message);
-        wasIntroductionDropped = this.#judge(peer, message);
-      }
-      if (introduction === null) return ofAnswers(message) ? 'reconnect' : 'drop';
-      if (!wasIntroductionDropped && !this.isForeign(peer)) return this.#screen(message, origin);
-      void this.#ask(peer);
-      // A newer configuration may have arrived, which names its disk.
-      return this.#isForeignVoter(introduction) ? 'drop' : 'reconnect';
-    };
-  }
-
-  /** Returns whether the peer counts as foreign. */
-  #judge(peer: NodeId, introduction: Introduction): boolean {
-    const isForeign = this.#isForeignVoter(introduction);
-    this.#unknownVoters.delete(peer);
-    if (isForeign && !haveDigests(this.origin, originIn(introduction)))
-      this.#unknownVoters.set(peer, { introduction, isBeingAsked: false });
-    else if (isForeign && !this.isForeign(peer)) this.#logRefusal(peer);
-    this.#setForeign(peer, isForeign);
-    return isForeign;
-  }
-
-  /**
-   * This node may have missed the change that gave an unknown disk its vote. Without an answer, the
-   * peer is asked again with its next message or connection.
-   */
-  async #ask(peer: NodeId): Promise<void> {
-    const voter = this.#unknownVoters.get(peer);
-    if (voter === undefined || voter.isBeingAsked) return;
-    const { disk, membershipOf, status } = this.#options;
-    voter.isBeingAsked = true;
-    const reported = await membershipOf(peer);
-    voter.isBeingAsked = false;
-    if (reported === null || this.#unknownVoters.get(peer) !== voter) return;
-    this.#unknownVoters.delete(peer);
-    if (isOfSameCluster(reported, status().membership, disk.id))
-      this.#recorded = currentOrigin(this.#recorded, reported);
-    if (this.#isForeignVoter(voter.introduction)) this.#logRefusal(peer);
-    else this.#setForeign(peer, false);
-  }
-
-  #logRefusal(peer: NodeId): void {
-    this.#options.logger.warn('hello-refused', { peer, ...foreignLog });
-  }
-
-  /** Only a node that votes knows enough of its cluster's disks to judge one by them. */
-  #isForeignVoter(introduction: Introduction): boolean {
-    const { membership, waitsFor } = this.#options.status();
-    const own = this.origin;
-    const other = originIn(introduction);
-    if (own === null || introduction.persistedIndex === 0) return false;
-    if (haveDigests(own, other)) return !areRelated(own, other);
-    if (!introduction.mayVote || waitsFor !== null) return false;
-    return !namesDisk(membership, introduction.disk.id) && !areRelated(own, other);
-  }
-
   #setForeign(peer: NodeId, isForeign: boolean): void {
     if (isForeign === this.#foreign.has(peer)) return;
     if (isForeign) this.#foreign.add(peer);
@@ -265,18 +176,8 @@ export class OriginGuard {
 }
 
 /** Digests decide by themselves. Disks only show what a node has seen of its cluster. */
-function haveDigests(own: LogOrigin | null, other: LogOrigin): boolean {
-  return own !== null && own.founding !== null && other.founding !== null;
-}
-
-/** Such a node may have dropped its introduction. It sends another on its next connection. */
-function ofAnswers({ kind }: Message): boolean {
-  return kind.endsWith('-response');
-}
-
-function originIn({ disk, firstMembership }: Introduction): LogOrigin {
-  const first = firstMembership && originOfFounding(firstMembership);
-  return { founding: first?.founding ?? null, disks: [disk.id, ...(first?.disks ?? [])] };
+function haveDigests(own: LogOrigin, other: LogOrigin): boolean {
+  return own.founding !== null && other.founding !== null;
 }
 
 /**

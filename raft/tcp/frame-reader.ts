@@ -1,7 +1,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 
 /**
- * The frames of a Raft connection. The caller's first frame determines the connection's purpose.
+ * The frames of a Raft connection.
  *
  * ```text
  * 0  u32  length of the content, big-endian
@@ -20,9 +20,6 @@ export const FrameKind = {
   ping: 4,
   /** Either way: why the connection is about to be closed, as text. */
   ending: 5,
-  // Version 0.1.0a reserves 6 and 7, but never sends them.
-  /** From the caller, instead of a hello: links without TLS are refused from now on. */
-  requireTls: 8,
 } as const;
 
 export const frameHeaderBytes = 5;

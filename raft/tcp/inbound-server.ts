@@ -17,14 +17,14 @@ import { FrameKind } from './frame-reader.ts';
 import { type Cluster, encodeAnswer, type HelloVerdict, validateHello } from './handshake.ts';
 import { IntroductionGate } from './introduction-gate.ts';
 import { helloBytesMax, type TransportLimits } from './limits.ts';
-import type { Channel, LinkSecurity, PlainLinkRule } from './link-security.ts';
+import type { LinkSecurity } from './link-security.ts';
+import type { LinkFault } from './refusal-reason.ts';
 import { decodeFrame } from './wire-codec.ts';
 
 export interface InboundServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly here: () => Cluster & { readonly self: NodeId };
-  /** If null, callers are not authenticated: a valid hello is enough. */
-  readonly security: LinkSecurity | null;
+  readonly security: LinkSecurity;
   /** Whether the node was removed, given that its newest configuration is at this index. */
   readonly hasLeft: (id: NodeId, membershipIndex: LogIndex) => boolean;
   /** Without it, the logs of all callers count as this cluster's. */
@@ -35,22 +35,19 @@ export interface InboundServerOptions {
   readonly onMessage: (from: NodeId, message: Message) => void;
   /** Called for an accepted hello, with the address that the peer advertises. */
   readonly onHello: (from: NodeId, address: MemberAddress | null) => void;
+  /** Called when a hello is refused, because the two releases cannot work together. */
+  readonly onOtherVersion: (from: NodeId, fault: LinkFault) => void;
   /** Called when a peer's new connection replaces one that still seemed to be open. */
   readonly onReplaced: (peer: NodeId) => void;
   /** The peer has closed its connection, and not reset it. */
   readonly onClosedBy: (peer: NodeId) => void;
 }
 
-/** A connection is `unknown` before its hello, and `done` after a `requireTls` request. */
-type Caller =
-  | { readonly kind: 'unknown' }
-  | {
-      readonly kind: 'peer';
-      readonly id: NodeId;
-      readonly membershipIndex: LogIndex | null;
-      readonly filter: MessageFilter;
-    }
-  | { readonly kind: 'done' };
+/** What an accepted hello says about the messages that follow it. */
+interface Greeted {
+  readonly membershipIndex: LogIndex;
+  readonly filter: MessageFilter;
+}
 
 type FilteredVerdict =
   | Extract<HelloVerdict, { kind: 'refused' }>
@@ -59,10 +56,10 @@ type FilteredVerdict =
 interface Accepted {
   readonly socket: Socket;
   readonly connection: FrameConnection;
-  readonly channel: Channel;
-  /** Null without TLS: the caller may run version 0.1.0a, which sends no introduction. */
-  readonly gate: IntroductionGate | null;
-  caller: Caller;
+  /** The node that the certificate names. */
+  readonly from: NodeId;
+  readonly gate: IntroductionGate;
+  greeted: Greeted | null;
 }
 
 /** The messages that a removed node may still send, so that it can learn of its removal. */
@@ -81,7 +78,7 @@ const removedText = 'removed: this node is not a member of the cluster';
 export class InboundServer {
   readonly #options: InboundServerOptions;
   readonly #listener: Server;
-  readonly #callerCheck: CallerCheck | null;
+  readonly #callerCheck: CallerCheck;
   readonly #pending: PendingLogins;
   readonly #sockets = new Set<Socket>();
   readonly #streams = new Map<
@@ -92,7 +89,7 @@ export class InboundServer {
   constructor(options: InboundServerOptions) {
     this.#options = options;
     const { limits, security, clock, logger } = options;
-    this.#callerCheck = security === null ? null : new CallerCheck({ security, logger });
+    this.#callerCheck = new CallerCheck({ security, logger });
     this.#listener = createServer({ noDelay: true }, (socket) => this.#connected(socket));
     this.#pending = new PendingLogins(clock, {
       deadlineMs: limits.handshakeTimeoutMs,
@@ -141,11 +138,10 @@ export class InboundServer {
     this.#pending.add(socket);
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    if (this.#callerCheck === null) this.#accept(socket, { kind: 'plain', isAllowed: true });
-    else this.#callerCheck.admit(socket, (admitted, channel) => this.#accept(admitted, channel));
+    this.#callerCheck.admit(socket, (secured, from) => this.#accept(secured, from));
   }
 
-  #accept(socket: Socket, channel: Channel): void {
+  #accept(socket: Socket, from: NodeId): void {
     const { clock } = this.#options;
     const accepted: Accepted = {
       socket,
@@ -155,46 +151,36 @@ export class InboundServer {
         contentBytesMax: helloBytesMax,
         onFrame: (kind, content) => this.#take(accepted, kind, content),
         onClosedByPeer: () => {
-          if (accepted.caller.kind === 'peer') this.#options.onClosedBy(accepted.caller.id);
+          if (accepted.greeted !== null) this.#options.onClosedBy(from);
         },
         onEnd: () => this.#ended(accepted),
       }),
-      channel,
-      gate: channel.kind === 'tls' ? new IntroductionGate() : null,
-      caller: { kind: 'unknown' },
+      from,
+      gate: new IntroductionGate(),
+      greeted: null,
     };
   }
 
   #take(accepted: Accepted, kind: number, content: Uint8Array): void {
-    const { caller, connection, channel } = accepted;
-    if (caller.kind === 'peer' && channel.kind === 'plain' && !this.#arePlainLinksAllowed) {
-      connection.refuse('no-tls: nodes accept only TLS');
-    } else if (caller.kind === 'peer' && kind === FrameKind.messages) {
-      this.#receive(caller, accepted, content);
-    } else if (caller.kind === 'unknown' && kind === FrameKind.hello) {
-      this.#greet(accepted, content);
-    } else if (caller.kind === 'unknown' && kind === FrameKind.requireTls) {
-      accepted.caller = { kind: 'done' };
-      void this.#requireTls(accepted, content);
-    } else {
-      connection.refuse(`malformed frame: kind ${kind} at this place`);
-    }
+    const { greeted, connection } = accepted;
+    if (greeted !== null && kind === FrameKind.messages) this.#receive(greeted, accepted, content);
+    else if (greeted === null && kind === FrameKind.hello) this.#greet(accepted, content);
+    else connection.refuse(`malformed frame: kind ${kind} at this place`);
   }
 
   #greet(accepted: Accepted, content: Uint8Array): void {
-    const { here, limits, logger, onHello } = this.#options;
-    const { connection, channel } = accepted;
-    const verdict = this.#withFilter(validateHello(content, here(), channel), channel);
-    this.#adoptPlainLinkRule(verdict);
-    connection.write(FrameKind.answer, encodeAnswer(verdict, this.#plainLinks));
+    const { here, limits, logger, onHello, onOtherVersion } = this.#options;
+    const { connection, from } = accepted;
+    const verdict = this.#withFilter(validateHello(content, here(), from));
+    connection.write(FrameKind.answer, encodeAnswer(verdict));
     if (verdict.kind === 'refused') {
       const { reason, detail } = verdict;
       logger.warn('hello-refused', { peer: connection.peer, reason, detail });
       connection.finish();
+      if (reason === 'wire-version') onOtherVersion(from, verdict);
       return;
     }
-    const { filter, membershipIndex } = verdict;
-    accepted.caller = { kind: 'peer', id: verdict.from, membershipIndex, filter };
+    accepted.greeted = verdict;
     this.#pending.loggedIn(accepted.socket);
     connection.allow(limits.frameBytesMax);
     connection.keepAlive(limits.keepaliveMs, { inReply: true });
@@ -205,63 +191,16 @@ export class InboundServer {
     onHello(verdict.from, verdict.address);
   }
 
-  /** A caller without TLS may run version 0.1.0a, which says nothing about its log. */
-  #withFilter(verdict: HelloVerdict, channel: Channel): FilteredVerdict {
+  #withFilter(verdict: HelloVerdict): FilteredVerdict {
     if (verdict.kind === 'refused') return verdict;
     const { origins } = this.#options;
-    const isChecked = origins !== undefined && channel.kind === 'tls';
-    const filter = isChecked ? origins.admit(verdict.from, verdict.origin) : deliverAll;
-    if (filter !== null) return { ...verdict, filter };
-    return { kind: 'refused', ...foreignLog };
-  }
-
-  /** Handles a request to refuse plaintext links. The answer is sent once the rule is durable. */
-  async #requireTls({ connection, channel }: Accepted, content: Uint8Array): Promise<void> {
-    const { security, logger } = this.#options;
-    let verdict = this.#validateRequest(content, channel);
-    if (verdict.kind === 'accepted') {
-      try {
-        if (channel.kind === 'tls') await security?.plainLinks.refuse();
-        else verdict = { kind: 'refused', reason: 'no-tls', detail: 'this request needs TLS' };
-      } catch (thrown) {
-        verdict = { kind: 'refused', reason: 'not-kept', detail: messageOf(thrown) };
-      }
-    }
-    if (verdict.kind === 'refused') logger.warn('order-refused', { ...verdict });
-    connection.write(FrameKind.answer, encodeAnswer(verdict, this.#plainLinks));
-    connection.finish();
-  }
-
-  #adoptPlainLinkRule(verdict: HelloVerdict): void {
-    if (verdict.kind === 'refused' || verdict.plainLinks === null) return;
-    if (this.#isRemoved(verdict.from, verdict.membershipIndex)) return;
-    this.#options.security?.plainLinks.receive(verdict.plainLinks);
-  }
-
-  get #plainLinks(): PlainLinkRule {
-    return this.#options.security?.plainLinks.rule ?? 'allowed';
-  }
-
-  get #arePlainLinksAllowed(): boolean {
-    return this.#plainLinks === 'allowed';
-  }
-
-  /** Validates the hello of a `requireTls` request, which a removed node may not send. */
-  #validateRequest(hello: Uint8Array, channel: Channel): HelloVerdict {
-    const verdict = validateHello(hello, this.#options.here(), channel);
-    return verdict.kind === 'accepted' && this.#isRemoved(verdict.from, verdict.membershipIndex)
-      ? { kind: 'refused', reason: 'removed', detail: removedText }
-      : verdict;
-  }
-
-  /** Without TLS the caller is not authenticated, so only Raft filters its messages. */
-  #isRemoved(id: NodeId, membershipIndex: LogIndex | null): boolean {
-    return membershipIndex !== null && this.#options.hasLeft(id, membershipIndex);
+    const filter = origins === undefined ? deliverAll : origins.admit(verdict.from, verdict.origin);
+    return filter === null ? { kind: 'refused', ...foreignLog } : { ...verdict, filter };
   }
 
   #receive(
-    { id: from, membershipIndex, filter }: Extract<Caller, { kind: 'peer' }>,
-    { connection, gate }: Accepted,
+    { membershipIndex, filter }: Greeted,
+    { connection, from, gate }: Accepted,
     content: Uint8Array,
   ): void {
     const frame = decodeFrame(content);
@@ -273,12 +212,12 @@ export class InboundServer {
     const isAlwaysAllowed = frame.messages.every(
       (message) => allowedAfterRemoval.has(message.kind) || isPing(message),
     );
-    if (!isAlwaysAllowed && this.#isRemoved(from, membershipIndex)) {
+    if (!isAlwaysAllowed && this.#options.hasLeft(from, membershipIndex)) {
       // It dials again, and may then know of a newer configuration that names it.
       connection.refuse(removedText);
       return;
     }
-    if (gate !== null && !frame.messages.every((message) => gate.admits(message))) {
+    if (!frame.messages.every((message) => gate.admits(message))) {
       // The caller may have dropped its introduction. It sends another on its next connection.
       connection.refuse('this node answered before it reported its disk');
       return;
@@ -293,10 +232,8 @@ export class InboundServer {
     }
   }
 
-  #ended({ connection, caller }: Accepted): void {
-    if (caller.kind === 'peer' && this.#streams.get(caller.id)?.connection === connection) {
-      this.#streams.delete(caller.id);
-    }
+  #ended({ connection, from }: Accepted): void {
+    if (this.#streams.get(from)?.connection === connection) this.#streams.delete(from);
   }
 }
 

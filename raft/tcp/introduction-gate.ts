@@ -10,7 +10,7 @@ const answers: ReadonlySet<Message['kind']> = new Set([
 /**
  * Keeps answers off one connection until it has carried an introduction. An answer names no disk,
  * so it counts for the disk that its node introduced last, which may have been replaced since the
- * previous connection (HAZARDS H27). Both ends have a gate, because versions up to 0.4.0 have none.
+ * previous connection (HAZARDS H27). The sender drops such an answer, and the receiver checks that.
  */
 export class IntroductionGate {
   #isOpen = false;

@@ -5,8 +5,6 @@ import type { NodeId } from '../core/types.ts';
 export interface PeerLinkStatus {
   readonly id: NodeId;
   readonly isConnected: boolean;
-  /** Null while the peer is not connected. */
-  readonly channel: 'tls' | 'plain' | null;
   /** `refused: cluster-id, …` while the peer refuses this node; null otherwise. */
   readonly lastRefusal: string | null;
   /** Set if the peer calls this node from another address than the one that is dialled in vain. */

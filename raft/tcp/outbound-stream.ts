@@ -1,17 +1,20 @@
+import { connect } from 'node:tls';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
+import { lookupHost } from '../../base/host-resolver.ts';
 import type { PortSign } from '../core/inputs.ts';
-import { type DialOptions, dial } from './dial.ts';
 import { FrameConnection } from './frame-connection.ts';
 import { FrameKind } from './frame-reader.ts';
 import { decodeAnswer, encodeHello, type Hello, type HelloAnswer } from './handshake.ts';
 import { helloBytesMax, type TransportLimits } from './limits.ts';
-import { handshakeFault, type LinkFault } from './link-security.ts';
+import { handshakeFault, type LinkSecurity } from './link-security.ts';
+import type { LinkFault } from './refusal-reason.ts';
 
-export interface OutboundStreamOptions extends Omit<DialOptions, 'to'> {
+export interface OutboundStreamOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly security: LinkSecurity;
   readonly hello: Hello;
-  /** The kind of the first frame. Default: `hello`. */
-  readonly purpose?: typeof FrameKind.hello | typeof FrameKind.requireTls;
   readonly clock: Clock;
   readonly limits: Pick<TransportLimits, 'keepaliveMs'>;
   /** Called when the socket has drained after `write` returned false. */
@@ -29,10 +32,11 @@ export class OutboundStream {
   #fault: LinkFault | null = null;
 
   constructor(options: OutboundStreamOptions) {
-    const { hello, purpose = FrameKind.hello, clock, limits, onDrain, onPort } = options;
-    const socket = dial({ ...options, to: hello.to }, (channel) => {
+    const { host, port, security, hello, clock, limits, onDrain, onPort } = options;
+    const target = { host, port, lookup: lookupHost, noDelay: true };
+    const socket = connect({ ...target, ...security.dialOptions(hello.to) }, () => {
       this.#isReady = true;
-      this.#connection.write(purpose, encodeHello(hello, channel));
+      this.#connection.write(FrameKind.hello, encodeHello(hello));
     });
     this.#connection = new FrameConnection({
       socket,
@@ -50,7 +54,7 @@ export class OutboundStream {
     });
     socket.once('connect', () => onPort?.('accepted'));
     socket.once('error', (error) => {
-      if (!this.#isReady) this.#fault = handshakeFault(error);
+      if (!this.#isReady) this.#fault = handshakeFault(error, hello.to);
       if (codeOf(error) === 'ECONNREFUSED') onPort?.('refused');
     });
   }

@@ -8,13 +8,13 @@ import type { NodeId } from '../core/types.ts';
 import { foreignLog, type OriginGuard } from '../origin/origin-guard.ts';
 import { DialPatience } from './dial-patience.ts';
 import type { Hello, HelloAnswer } from './handshake.ts';
-import { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
-import type { Channel, LinkSecurity } from './link-security.ts';
+import type { LinkSecurity } from './link-security.ts';
 import { OutageWatch } from './outage-watch.ts';
 import { OutboundStream } from './outbound-stream.ts';
+import { type LinkFault, outdated } from './refusal-reason.ts';
 import { SendQueue } from './send-queue.ts';
-import { plainWireVersion } from './wire-codec.ts';
+import { wireVersion } from './wire-codec.ts';
 
 /** A member of the cluster and where it listens. */
 export interface PeerAddress {
@@ -26,15 +26,14 @@ export interface PeerAddress {
 export interface PeerLinkOptions {
   readonly peer: PeerAddress;
   readonly hello: () => Hello;
-  /** Null: without TLS. */
-  readonly security: LinkSecurity | null;
+  readonly security: LinkSecurity;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly onState: (state: 'up' | 'down') => void;
   readonly onPort: (sign: PortSign) => void;
-  readonly origins: Pick<OriginGuard, 'isForeign' | 'isInDoubt' | 'refusedBy'> | undefined;
+  readonly origins: Pick<OriginGuard, 'isForeign' | 'refusedBy'> | undefined;
   /** Called after each attempt, with the number of failures since the link was last up. */
   readonly mayDialAgain: (failedDials: number) => boolean;
   /** Called when the link stops reconnecting. */
@@ -64,7 +63,8 @@ export class PeerLink {
   #queue: SendQueue | null = null;
   /** The connection, from the moment at which it is dialled. */
   #stream: OutboundStream | null = null;
-  #channel: Channel['kind'] | null = null;
+  /** Why this node has refused the peer's latest hello, if that was for its release. */
+  #otherVersion: LinkFault | null = null;
   #lastRefusal: string | null = null;
   #lastFailure: string | null = null;
   #pause: AbortController | null = null;
@@ -84,11 +84,6 @@ export class PeerLink {
     return this.#queue !== null;
   }
 
-  /** Null while the link is down. */
-  get channel(): Channel['kind'] | null {
-    return this.#channel;
-  }
-
   /** Why the peer last refused this node, until it accepts. */
   get lastRefusal(): string | null {
     return this.#lastRefusal;
@@ -100,8 +95,7 @@ export class PeerLink {
 
   /** The message is dropped if the link is down or its queue is full. */
   send(message: Message): void {
-    if (this.#isOutdated()) this.#stream?.close('nodes accept only TLS');
-    else this.#queue?.push(message);
+    this.#queue?.push(message);
     if (!this.#closing.signal.aborted) this.#outages.sent();
   }
 
@@ -119,22 +113,23 @@ export class PeerLink {
   dialNow(reason: string): void {
     this.#isDialDue = true;
     this.redial(reason);
-    this.nudge();
+    this.#pause?.abort();
   }
 
   flush(): void {
     this.#queue?.flush();
   }
 
-  /** Whether the link is plaintext although that is no longer allowed. */
-  #isOutdated(): boolean {
-    const { security } = this.#options;
-    return this.#channel === 'plain' && security !== null && security.plainLinks.rule !== 'allowed';
+  /** This node has accepted a hello of the peer, so the backoff is skipped. */
+  greeted(): void {
+    this.#otherVersion = null;
+    this.#pause?.abort();
   }
 
-  /** Skips the backoff, because the peer has just connected to this node. */
-  nudge(): void {
-    this.#pause?.abort();
+  /** Such a peer may still accept this node's hello, but must get no message. */
+  refusedForVersion(fault: LinkFault): void {
+    this.#otherVersion = fault;
+    if (this.isConnected) this.redial(fault.detail);
   }
 
   async close(): Promise<void> {
@@ -170,19 +165,9 @@ export class PeerLink {
     this.#options.onEnd(this);
   }
 
+  /** Runs one connection until it ends. */
   async #dial(): Promise<DialOutcome> {
-    const { security } = this.#options;
-    const outcome = await this.#call(security);
-    if (outcome !== 'no-tls') return outcome;
-    return (await this.#call(null)) === 'was-up' ? 'was-up' : 'failed';
-  }
-
-  /**
-   * Runs one connection until it ends. Version 0.1.0a has no TLS, so `no-tls` asks for another
-   * attempt in plaintext.
-   */
-  async #call(security: LinkSecurity | null): Promise<DialOutcome | 'no-tls'> {
-    const { peer, hello, limits, clock } = this.#options;
+    const { peer, security, hello, limits, clock } = this.#options;
     const { host, port } = peer;
     const dialledMs = clock.monotonicMs();
     const stream = new OutboundStream({
@@ -210,19 +195,14 @@ export class PeerLink {
       const answer = await Promise.race([stream.answer, stream.ended, tooLate]);
       if (answer === unanswered) return 'unanswered';
       const { fault } = stream;
-      if (fault !== null) {
-        if (security?.plainLinks.rule === 'allowed') return 'no-tls';
-        this.#refuse(fault.reason, fault.detail);
-      } else if (typeof answer === 'string') this.#report(answer);
+      if (fault !== null) this.#refuse(fault);
+      else if (typeof answer === 'string') this.#report(answer);
       else if (this.#isAccepted(answer)) {
-        if (answer.plainLinks !== null) security?.plainLinks.receive(answer.plainLinks);
-        this.#channel = security === null ? 'plain' : 'tls';
-        await this.#carry(stream, answer.wireVersion);
+        await this.#carry(stream);
         return 'was-up';
       }
       return 'failed';
     } finally {
-      this.#channel = null;
       this.#stream = null;
       timeout.abort();
       tooLate.catch(() => undefined);
@@ -247,34 +227,36 @@ export class PeerLink {
     this.#options.onPort(sign);
   }
 
-  /** Version 0.5.0 and earlier accept a node with any log, and must get no message from it. */
-  #isAccepted(answer: HelloAnswer): answer is Extract<HelloAnswer, { kind: 'accepted' }> {
+  #isAccepted(answer: HelloAnswer): boolean {
     const { origins, peer } = this.#options;
-    if (answer.kind === 'accepted' && origins?.isForeign(peer.id) !== true) return true;
-    if (answer.kind === 'accepted' && origins?.isInDoubt(peer.id) === true) return false;
-    const { reason, detail } = answer.kind === 'refused' ? answer : foreignLog;
-    if (reason === foreignLog.reason) origins?.refusedBy(peer.id);
-    this.#refuse(reason, detail);
+    const refusal = answer.kind === 'refused' ? answer : this.#objection(answer.wireVersion);
+    if (refusal === null) return true;
+    if (refusal.reason === foreignLog.reason) origins?.refusedBy(peer.id);
+    this.#refuse(refusal);
     return false;
   }
 
+  /** Why a peer that has accepted this node's hello gets no message; null if it gets them. */
+  #objection(peerVersion: number): LinkFault | null {
+    const { origins, peer } = this.#options;
+    if (peerVersion < wireVersion) return outdated(peer.id);
+    return this.#otherVersion ?? (origins?.isForeign(peer.id) === true ? foreignLog : null);
+  }
+
   /** The link is up until the stream ends. */
-  async #carry(stream: OutboundStream, wireVersion: number): Promise<void> {
-    const { peer, limits, logger, onState, security } = this.#options;
+  async #carry(stream: OutboundStream): Promise<void> {
+    const { peer, limits, logger, onState } = this.#options;
     this.#lastRefusal = null;
     this.#lastFailure = null;
     const queue = new SendQueue({
       limits,
-      wireVersion,
-      // Version 0.1.0a is sent no introduction.
-      gate: security !== null && wireVersion > plainWireVersion ? new IntroductionGate() : null,
       write: (frame) => stream.write(frame),
       onOversize: (bytes) => {
         logger.error('message-too-large', { peer: peer.id, bytes, bytesMax: limits.frameBytesMax });
       },
     });
     this.#queue = queue;
-    logger.info('peer-up', { peer: peer.id, wireVersion, isSecured: this.#channel === 'tls' });
+    logger.info('peer-up', { peer: peer.id });
     onState('up');
     const reason = await stream.ended;
     queue.close();
@@ -283,7 +265,7 @@ export class PeerLink {
     onState('down');
   }
 
-  #refuse(reason: string, detail: string): void {
+  #refuse({ reason, detail }: { readonly reason: string; readonly detail: string }): void {
     const refusal = `refused: ${reason}, ${detail}`;
     // Log a refusal only once, because it repeats until somebody changes a setting.
     if (refusal !== this.#lastRefusal) {

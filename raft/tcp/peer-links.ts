@@ -87,7 +87,7 @@ export class PeerLinks {
   called(from: NodeId, address: MemberAddress | null): void {
     const known = this.#links.get(from);
     if (known !== undefined) {
-      known.link.nudge();
+      known.link.greeted();
       return;
     }
     const target = address ?? this.#knownAddress(from);

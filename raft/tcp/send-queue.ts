@@ -1,16 +1,12 @@
 import { totalLength } from '../../base/bytes.ts';
 import { soon } from '../../base/soon.ts';
 import type { Message } from '../core/messages.ts';
-import type { IntroductionGate } from './introduction-gate.ts';
+import { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
-import { encodeFrame, isUnderstood, wireBytes } from './wire-codec.ts';
+import { encodeFrame, wireBytes } from './wire-codec.ts';
 
 export interface SendQueueOptions {
   readonly limits: TransportLimits;
-  /** The peer's protocol version. Newer kinds of messages are not sent. */
-  readonly wireVersion: number;
-  /** Null if the connection carries no introduction. */
-  readonly gate: IntroductionGate | null;
   /** Hands a frame to the stream; false when the next should wait for `resume`. */
   readonly write: (frame: readonly Uint8Array[]) => boolean;
   /** A single message larger than the other side accepts was dropped. */
@@ -29,6 +25,7 @@ interface Waiting {
  */
 export class SendQueue {
   readonly #options: SendQueueOptions;
+  readonly #gate = new IntroductionGate();
   #waiting: Waiting[] = [];
   #bytes = 0;
   #isBlocked = false;
@@ -48,7 +45,6 @@ export class SendQueue {
    * limit, because votes and heartbeats are small and urgent.
    */
   push(message: Message): boolean {
-    if (!isUnderstood(message, this.#options.wireVersion)) return false;
     const { queueMessagesMax, queueBytesMax } = this.#options.limits;
     const bytes = wireBytes(message);
     const carriesEntries = message.kind === 'append-request' && message.entries.length > 0;
@@ -56,7 +52,7 @@ export class SendQueue {
     // One message may always wait, however large.
     const isFull = this.#waiting.length > 0 && this.#bytes + bytes > queueBytesMax;
     if (carriesEntries && isFull) return false;
-    if (this.#options.gate?.admits(message) === false) return false;
+    if (!this.#gate.admits(message)) return false;
     this.#waiting.push({ message, bytes });
     this.#bytes += bytes;
     this.#flushSoon();

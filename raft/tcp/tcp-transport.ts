@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { MemberAddress } from '../core/membership.ts';
@@ -9,17 +8,13 @@ import type { Message } from '../core/messages.ts';
 import { type LogIndex, logIndex, type NodeId } from '../core/types.ts';
 import { foreignLog, type OriginGuard } from '../origin/origin-guard.ts';
 import type { Transport, TransportEvents, TransportMember } from '../transport.ts';
-import { FrameKind } from './frame-reader.ts';
 import type { Cluster, Hello } from './handshake.ts';
 import { InboundServer } from './inbound-server.ts';
 import { defaultTransportLimits, type TransportLimits } from './limits.ts';
-import type { LinkSecurity, PlainLinkRule } from './link-security.ts';
+import type { LinkSecurity } from './link-security.ts';
 import type { PeerLinkStatus } from './link-status.ts';
-import { OutboundStream } from './outbound-stream.ts';
 import { type PeerAddress, PeerLink, type PeerLinkOptions } from './peer-link.ts';
 import { PeerLinks } from './peer-links.ts';
-import { faultOf, type RequireTlsReport, tooEarly } from './require-tls.ts';
-import { plainWireVersion } from './wire-codec.ts';
 
 export interface TcpTransportOptions {
   readonly self: NodeId;
@@ -34,8 +29,7 @@ export interface TcpTransportOptions {
   readonly fingerprint: string;
   /** A fingerprint of the initial members; empty on a node that waits to be added. */
   readonly initialMembers?: string;
-  /** Without it, links are neither encrypted nor authenticated. */
-  readonly security?: LinkSecurity | null;
+  readonly security: LinkSecurity;
   /** Whether a committed configuration has left this node out, as far as is known here. */
   readonly hasLeft?: (id: NodeId) => boolean;
   /** Without it, the logs of all nodes count as this cluster's. */
@@ -47,7 +41,7 @@ export interface TcpTransportOptions {
   readonly limits?: Partial<TransportLimits>;
 }
 
-/** Messages over TCP: one connection per peer and direction, each opened by the side that sends. */
+/** Messages over TLS: one connection per peer and direction, each opened by the side that sends. */
 export class TcpTransport implements Transport {
   readonly #options: TcpTransportOptions;
   readonly #limits: TransportLimits;
@@ -65,11 +59,6 @@ export class TcpTransport implements Transport {
     return this.#server?.port ?? 0;
   }
 
-  /** Null if this node does not use TLS. */
-  get plainLinks(): PlainLinkRule | null {
-    return this.#security?.plainLinks.rule ?? null;
-  }
-
   /** Members in the order of the configuration, then others that called. */
   get peers(): readonly PeerLinkStatus[] {
     const links = this.#links;
@@ -84,7 +73,6 @@ export class TcpTransport implements Transport {
       return {
         id,
         isConnected: link?.isConnected ?? false,
-        channel: link?.channel ?? null,
         lastRefusal: link?.lastRefusal ?? null,
         ...(hasMoved && { movedTo }),
       };
@@ -94,7 +82,7 @@ export class TcpTransport implements Transport {
   /** Rejects with FatalError PORT_TAKEN when another process listens there. */
   async open(events: TransportEvents): Promise<void> {
     assert(this.#server === null, 'a transport is opened once');
-    const { self, listen, peers, clock, logger } = this.#options;
+    const { self, listen, peers, security, clock, logger } = this.#options;
     const links = new PeerLinks({
       known: peers,
       limits: this.#limits,
@@ -104,7 +92,7 @@ export class TcpTransport implements Transport {
     this.#server = new InboundServer({
       listen,
       here: () => ({ self, ...this.#cluster }),
-      security: this.#security,
+      security,
       hasLeft: (id, membershipIndex) => this.#hasLeft(id, membershipIndex),
       origins: this.#options.origins,
       clock,
@@ -115,6 +103,7 @@ export class TcpTransport implements Transport {
         events.onMessage(from, message);
       },
       onHello: (from, address) => links.called(from, address),
+      onOtherVersion: (from, fault) => links.get(from)?.refusedForVersion(fault),
       // What has broken that connection unnoticed has probably broken this node's too.
       onReplaced: (peer) => links.get(peer)?.dialNow('the peer has lost its connection'),
       onClosedBy: (peer) => events.onPort?.(peer, 'closed'),
@@ -149,53 +138,6 @@ export class TcpTransport implements Transport {
     this.#links?.flush();
   }
 
-  /**
-   * Makes all members refuse plaintext links permanently. It is safe to repeat, and members also
-   * pass the rule on to each other.
-   */
-  async requireTls(): Promise<RequireTlsReport> {
-    const security = this.#security;
-    const members = this.peers.filter(({ id }) => this.#links?.isMember(id) === true);
-    const reason = security === null ? 'this node has no certificate' : tooEarly(members);
-    if (security === null || reason !== null) return { outcome: 'refused', reason: reason ?? '' };
-    try {
-      await security.plainLinks.refuse();
-    } catch (thrown) {
-      return { outcome: 'refused', reason: `it cannot be kept here: ${messageOf(thrown)}` };
-    }
-    const faults = await Promise.all(members.map(({ id }) => this.#requestTls(id, security)));
-    const failed = faults.filter((fault) => fault !== null);
-    return failed.length === 0
-      ? { outcome: 'required', reason: `by ${members.length + 1} nodes` }
-      : { outcome: 'unknown', reason: failed.join('; ') };
-  }
-
-  async #requestTls(to: NodeId, security: LinkSecurity): Promise<string | null> {
-    const address = this.#links?.addressOf(to) ?? null;
-    if (address === null) return `the address of ${to} is unknown`;
-    const { clock } = this.#options;
-    const { handshakeTimeoutMs } = this.#limits;
-    const waiting = new AbortController();
-    const tooLate = clock
-      .delay(handshakeTimeoutMs, { signal: waiting.signal })
-      .then(() => `nothing for ${handshakeTimeoutMs} ms`);
-    tooLate.catch(() => undefined);
-    const call = new OutboundStream({
-      host: address.host,
-      port: address.port,
-      security,
-      clock,
-      limits: this.#limits,
-      hello: this.#helloTo(to),
-      purpose: FrameKind.requireTls,
-    });
-    try {
-      return await faultOf(to, call, tooLate);
-    } finally {
-      waiting.abort();
-    }
-  }
-
   async close(): Promise<void> {
     await this.#links?.close();
     await this.#server?.close();
@@ -211,14 +153,12 @@ export class TcpTransport implements Transport {
   #helloTo(to: NodeId): Hello {
     const { self, advertise = null, origins } = this.#options;
     return {
-      wireVersion: plainWireVersion,
       ...this.#cluster,
       from: self,
       to,
       address: advertise,
       membershipIndex: this.#membershipIndex,
-      plainLinks: this.#security?.plainLinks.rule ?? 'allowed',
-      origin: origins === undefined ? 'unsaid' : origins.origin,
+      origin: origins?.origin ?? null,
     };
   }
 
@@ -228,22 +168,18 @@ export class TcpTransport implements Transport {
     return this.#options.hasLeft?.(id) ?? false;
   }
 
-  get #security(): LinkSecurity | null {
-    return this.#options.security ?? null;
-  }
-
   #buildLink(
     peer: PeerAddress,
     options: Pick<PeerLinkOptions, 'mayDialAgain' | 'onEnd'> & { readonly events: TransportEvents },
   ): PeerLink {
-    const { clock, random, logger } = this.#options;
+    const { security, clock, random, logger } = this.#options;
     const { events, mayDialAgain, onEnd } = options;
     return new PeerLink({
       peer,
       mayDialAgain,
       onEnd,
       hello: () => this.#helloTo(peer.id),
-      security: this.#security,
+      security,
       clock,
       random,
       logger,

@@ -28,12 +28,9 @@ import { packBuffers, type TupleReader, unpackValues, WireFault } from './wire-v
 
 /**
  * This node's protocol version. Raise it with every new tuple below, and never change a released
- * tuple. A node reports its version in the answer to a hello, and is sent nothing newer.
+ * tuple. A node reports its version in the answer to a hello, and must be sent nothing newer.
  */
 export const wireVersion = 4;
-
-/** The version that every node understands. It is assumed for a node that reports none. */
-export const plainWireVersion = 3;
 
 /**
  * A frame is a msgpack array of messages; each message an array that begins with its tag. Entries
@@ -100,11 +97,6 @@ export function decodeFrame(bytes: Uint8Array): DecodedFrame {
     if (error instanceof WireFault) return { kind: 'malformed', reason: error.message };
     throw error;
   }
-}
-
-/** Whether a peer with this protocol version can read the message. */
-export function isUnderstood(message: Message, version: number): boolean {
-  return message.kind !== 'introduction' || version >= 4;
 }
 
 /** About how many bytes a message takes in a frame; never less than what its payloads take. */

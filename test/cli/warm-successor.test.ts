@@ -12,18 +12,12 @@ import { type NodeStatus, reachedOf } from '../../node/cluster/status/node-statu
 import { nodeId, term } from '../../raft/core/types.ts';
 import { clusterWith, type NodeChange } from '../support/cluster-status.ts';
 import { lowPort } from '../support/low-port.ts';
+import { testAccess } from '../support/node-credentials.ts';
 
 // Commands at the real admin ports of three nodes that the test plays. n2 never gets warm.
 
 const host = '127.0.0.1';
 const cold = { percent: 10, isWarm: false, heldBackBy: null };
-const access = {
-  password: 'admin-password',
-  tls: null,
-  account: () => ({ user: 'administrator', password: 'chosen' }),
-  openReads: 'everywhere',
-  areTransfersGuarded: () => false,
-} as const;
 
 /** The nodes change to `faults` once n2 is being warmed. Returns what the nodes are asked to do. */
 async function clusterThatGets(...faults: readonly NodeChange[]) {
@@ -58,6 +52,7 @@ async function clusterThatGets(...faults: readonly NodeChange[]) {
     };
     const clock = new SystemClock();
     const node = { self, members, local: local as LocalMember, clock, logger: silentLogger };
+    const access = await testAccess(self);
     const link = new HttpClusterLink(access, clock);
     const cluster = { ...node, link, hasLeft: () => false, onRestart };
     const peers = new Peers(cluster);
@@ -66,7 +61,7 @@ async function clusterThatGets(...faults: readonly NodeChange[]) {
     await server.open();
     onTestFinished(() => server.close());
   }
-  const authorization = `Basic ${btoa('administrator:chosen')}`;
+  const authorization = 'Bearer admin-password';
   return { address: { host, port: members[0]?.adminPort ?? 0, authorization }, steps };
 }
 

@@ -20,7 +20,6 @@ import { Lifetime } from '../../node/lifetime.ts';
 import { readOnlyWorld } from '../../node/system-world.ts';
 import type { ProxyOptions, TlsIdentity } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
-import { RawStream } from '../proxy/raw-stream.ts';
 import { adminServer } from '../support/admin-server.ts';
 import { lowPorts } from '../support/low-port.ts';
 import { type TestMySql, testServerIdentity } from '../support/mysql-server.ts';
@@ -55,11 +54,10 @@ function startLeader(server: TestMySql, options: Partial<ProxyOptions> = {}): Pr
   });
 }
 
-function forwardTo(leading: TestProxy, following: TestProxy, isPlain: boolean): void {
+function forwardTo(leading: TestProxy, following: TestProxy): void {
   const port = leading.proxy.ports.forwardReadWrite;
   const target = { kind: 'remote', nodeId: leader, host: '127.0.0.1', port } as const;
-  const plainNodes = isPlain ? [leader] : [];
-  following.proxy.setView({ readWrite: target, readOnly: null, plainNodes });
+  following.proxy.setView({ readWrite: target, readOnly: null });
 }
 
 /** The follower's configuration, for a leader that accepts forwarded sessions at these ports. */
@@ -103,7 +101,6 @@ async function openLeaderAdmin(config: NodeConfig): Promise<AsyncDisposable> {
   const status = nodeStatus({ node: leader });
   const serving = {
     ...status,
-    isTlsRequired: true,
     proxy: { ...status.proxy, isGateOpen: true },
   };
   const admin = adminServer({
@@ -136,7 +133,7 @@ test("a forwarded session keeps the client's address and TLS status", async () =
     nodeCredentials: followerCredentials,
   });
   serve(leading, server);
-  forwardTo(leading, following, false);
+  forwardTo(leading, following);
   const root = await server.connect();
   await root.query("CREATE USER near@'127.0.0.1' IDENTIFIED BY 'p'");
   await root.query("CREATE USER secure IDENTIFIED BY 'p' REQUIRE SSL");
@@ -159,7 +156,7 @@ test('a node that was removed forwards nothing more, and its sessions end', asyn
   } as ProxyOptions['limits'];
   await using following = await startProxy({ nodeCredentials: followerCredentials, limits });
   serve(leading, server);
-  forwardTo(leading, following, false);
+  forwardTo(leading, following);
   const session = await following.connect();
   const ended = once(session, 'error');
   await session.query('BEGIN');
@@ -196,32 +193,4 @@ test('a node without free disk space still forwards sessions, with its certifica
   } finally {
     await lifetime.close({ skipHandover: true, isBroken: false });
   }
-});
-
-test('sessions are forwarded to and from nodes of a release without TLS, while such nodes exist', async () => {
-  await using server = await startAppServer(1);
-  const limits = {
-    failoverWaitMs: scaledDeadline(1000),
-    loginTimeoutMs: scaledDeadline(1000),
-  } as ProxyOptions['limits'];
-  await using newer = await startLeader(server, { limits });
-  await using older = await startLeader(server, { nodeCredentials: null });
-  await using followingOlder = await startProxy({ nodeCredentials: null });
-  await using followingNewer = await startProxy({ nodeCredentials: followerCredentials });
-  for (const proxy of [newer, older]) serve(proxy, server);
-  const login = { user: 'app', password: 'secret' };
-
-  forwardTo(older, followingNewer, true);
-  expect(await accountOf(followingNewer, '127.0.0.1', login)).toBe('app@%');
-
-  forwardTo(newer, followingOlder, true);
-  const port = server.server.port;
-  const local = { kind: 'local', port } as const;
-  newer.proxy.setView({ readWrite: local, readOnly: local, plainNodes: [follower] });
-  expect(await accountOf(followingOlder, '127.0.0.1', login)).toBe('app@%');
-
-  newer.proxy.setView({ readWrite: local, readOnly: local });
-  const socket = connect({ host: '127.0.0.1', port: newer.proxy.ports.forwardReadWrite });
-  socket.on('error', () => undefined);
-  expect(await new RawStream(socket).packet()).toBeNull();
 });

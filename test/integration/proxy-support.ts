@@ -17,6 +17,7 @@ import {
 import { FakeLeader, neverMs } from '../proxy/fake-leader.ts';
 import { RawStream } from '../proxy/raw-stream.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
+import { testCredentials } from '../support/node-credentials.ts';
 import { startPrimary } from './source-support.ts';
 
 // A proxy with real workers in front of a real server, and a leader that confirms when the test
@@ -39,6 +40,7 @@ export async function startProxy(options: Partial<ProxyOptions> = {}): Promise<T
       forwardReadWrite: anyPort,
       forwardReadOnly: anyPort,
     },
+    nodeCredentials: options.nodeCredentials ?? (await testCredentials('n1')),
     host: leader,
     killConnections: () => Promise.resolve(),
     readAccounts: () => Promise.resolve([]),

@@ -2,6 +2,7 @@ import { type Clock, SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SeededRandom } from '../../base/random.ts';
+import { linkSecurity } from '../../node/identity/node-credentials.ts';
 import type {
   LogStore,
   NodeId,
@@ -18,6 +19,7 @@ import {
   TcpTransport,
 } from '../../raft/index.ts';
 import { lowPort, lowPorts } from '../support/low-port.ts';
+import { testCredentials } from '../support/node-credentials.ts';
 
 const clock = new SystemClock();
 
@@ -136,6 +138,7 @@ export class RaftCluster {
     const snapshots = isStateless ? null : ((await this.#openSnapshots?.(id)) ?? null);
     this.#seed += 1;
     const initialIds = this.#initialIds.includes(id) ? this.#initialIds : [];
+    const credentials = await testCredentials(id);
     const transport = new TcpTransport({
       self: id,
       listen: { host: '127.0.0.1', port: this.#ports.get(id) ?? 0 },
@@ -147,6 +150,7 @@ export class RaftCluster {
       initialMembers: initialIds.join(),
       clusterId: 'test',
       fingerprint: 'f',
+      security: linkSecurity(() => credentials),
       logger: silentLogger,
       random: new SeededRandom(this.#seed),
       clock,

@@ -92,6 +92,7 @@ test('a dry run reports no obstacle for a session that has just ended', async ()
     user: 'app',
     client: '',
     isSecure: false,
+    busyMs: null,
     ageMs: 0,
     endsBecause: null,
   } as const;

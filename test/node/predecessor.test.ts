@@ -41,7 +41,7 @@ function watchAt(
     ...silentLogger,
     warn: (event, more) => warnings.push({ event, ...more }),
   };
-  const around = { dataDirectory, clock: new SystemClock(), logger };
+  const around = { clock: new SystemClock(), logger };
   return {
     watch: new PredecessorWatch({
       predecessor: { ...predecessorAt(port), ...change },
@@ -59,13 +59,6 @@ async function serve(
 ): Promise<AsyncDisposable & { retirements: RetireRequest[] }> {
   const members = ['n1', 'n3'].map((id) => usualMember(id, { host, port: port - 1 }));
   const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n1' });
-  const accounts = {
-    clusterSecretFile: '',
-    app: null,
-    administrator: null,
-    binlog: null,
-    others: [],
-  };
   const retirements: RetireRequest[] = [];
   const server = adminServer({
     listen: { host, port },
@@ -73,7 +66,7 @@ async function serve(
     members,
     logger: silentLogger,
     access: adminAccess(
-      { members, dataDirectory, accounts, admin: { openReads: 'loopback' } },
+      { members, admin: { openReads: 'loopback' } },
       { secret, identity: null, credentials },
       { administrator: () => null, hasLeft },
     ),

@@ -98,7 +98,15 @@ test('two sessions whose clients wait enter at a time, and a third waits only br
   const sessions = [1, 2, 3].map(() => announcedSession(worker));
   worker.table.receive({ kind: 'view', view: ledBy('n3') });
   const variables = { changed: [], defaults: [] };
-  const state = { account: 'mover@%', roles: 'NONE', insertId: '0', statements: [], variables };
+  const previous = { foundRows: 0, backwardPrograms: [], hadWarnings: false };
+  const state = {
+    account: 'mover@%',
+    roles: 'NONE',
+    insertId: '0',
+    statements: [],
+    variables,
+    previous,
+  };
   const dials = async (step: () => void): Promise<boolean> => {
     const before = worker.newestServer;
     step();

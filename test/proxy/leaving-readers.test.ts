@@ -88,7 +88,7 @@ test('a statement that outlasts the wait is killed, and counts until its connect
   expect(worker.gate.moves).toEqual({ moved: 0, ended: 1, moving: 0 });
 });
 
-test('a node that reads frames is told to wait, and one of version 0.5.0 gets an error', () => {
+test('a node that reads frames is told to wait, and one that reads none gets an error', () => {
   const newer = onLocalReplica('forwardReadOnly', true);
   const older = onLocalReplica('forwardReadOnly', false);
 
@@ -144,6 +144,7 @@ test('a replica that lacks what a session has seen is given up for the next one 
     insertId: '0',
     statements: [],
     variables: { changed: [], defaults: [] },
+    previous: { foundRows: 0, backwardPrograms: [], hadWarnings: false },
     seenCommits: 'uuid:1-7',
   };
   worker.newestServer.say(noticeFrame({ kind: 'state', state }) ?? new Uint8Array());

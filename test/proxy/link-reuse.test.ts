@@ -81,9 +81,10 @@ class Nodes {
       const far = nodes.#links('n1', nodes.clocks.far);
       nodes.workers.push(far);
       return new ConnectionSpread(links, (socket, _port, count) =>
-        far.accept(socket, { count, isPlainAllowed: () => false }, (forwarded) => {
+        far.accept(socket, count, (forwarded) => {
+          if (forwarded.kind !== 'session') throw new Error(`no session: ${forwarded.kind}`);
           const session = { far: new End(forwarded.socket), worker };
-          nodes.accepted.set(forwarded.origin?.port ?? 0, session);
+          nodes.accepted.set(forwarded.origin.port, session);
         }),
       );
     });
@@ -203,7 +204,7 @@ test.each<[string, (session: Session) => unknown]>([
 
   await waitFor(() => expect([near.text === flood, far.text === flood]).toEqual([true, true]));
   expect(ends.map(({ text }) => text)).toEqual(texts);
-  expect(ends.map(({ socket }) => socket.isBroken)).toEqual([false, false]);
+  expect(ends.map(({ socket }) => socket.errored)).toEqual([null, null]);
   expect(nodes.connections).toHaveLength(1);
 });
 
@@ -285,7 +286,7 @@ test.each<[string, (session: Omit<Session, 'worker'>) => Promise<unknown>]>([
   for (const socket of nodes.connections.flat()) socket.destroy();
   await Promise.all([near.closed, far.closed]);
 
-  expect([near.socket.isBroken, far.socket.isBroken]).toEqual([true, true]);
+  expect([near.socket.errored, far.socket.errored]).toEqual([expect.any(Error), expect.any(Error)]);
   expect(nodes.connections).toHaveLength(1);
 });
 

@@ -1,7 +1,11 @@
+import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import { dialOptions } from '../../base/node-tls.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
+import { testCredentials } from '../support/node-credentials.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { answer, greetingConnectionId, modern, query, Response } from './core/wire.ts';
 import { errorText, startFakeServer } from './fake-server.ts';
@@ -294,11 +298,27 @@ test('a forwarded session is served by the other node, under its gate, and goes 
 
   await using hasty = await TestProxy.open({}, { failoverWaitMs: 300 });
   hasty.proxy.setView({ readWrite: toLeader, readOnly: null });
-  const twice = hasty.client('forwardReadWrite');
+  const twice = await hasty.asNode();
   expect(errorText(await twice.packet())).toMatch(/PROXY_NO_LEADER/);
 
   leader.proxy.closeGate('deposed');
   expect(await client.packet()).toBeNull();
+});
+
+test('a forwarding port serves a node that names no protocol, but nobody without TLS or with an old one', async () => {
+  await using server = await startFakeServer();
+  await using leader = await TestProxy.open({}, { loginTimeoutMs: 1000 });
+  leader.serve(server);
+  expect((await (await leader.asNode()).packet())?.[0]).toBe(10);
+
+  expect(await leader.client('forwardReadWrite').packet()).toBeNull();
+  const old = connectTls({
+    host: '127.0.0.1',
+    port: leader.proxy.ports.forwardReadWrite,
+    ...dialOptions(await testCredentials('n2'), 'n1'),
+    ALPNProtocols: ['binraft-session/4'],
+  });
+  await expect(once(old, 'secureConnect')).rejects.toThrow('no application protocol');
 });
 
 test('sessions end when their port is routed to another server', async () => {
@@ -307,17 +327,24 @@ test('sessions end when their port is routed to another server', async () => {
     seen += 1;
     return null;
   });
-  await using other = await startFakeServer();
+  await using leader = await TestProxy.open();
+  await using other = await TestProxy.open();
+  leader.serve(server);
   await using proxy = await TestProxy.open();
-  const remote = (port: number) =>
-    ({ kind: 'remote', nodeId: nodeId('n1'), host: '127.0.0.1', port }) as const;
-  proxy.proxy.setView({ readWrite: remote(server.port), readOnly: remote(server.port) });
+  const routeTo = ({ proxy: { ports } }: TestProxy): void => {
+    const node = { kind: 'remote', nodeId: nodeId('n1'), host: '127.0.0.1' } as const;
+    proxy.proxy.setView({
+      readWrite: { ...node, port: ports.forwardReadWrite },
+      readOnly: { ...node, port: ports.forwardReadOnly },
+    });
+  };
+  routeTo(leader);
   const readWrite = await proxy.login('readWrite');
   const readOnly = await proxy.login('readOnly');
   const unanswered = [ask(readWrite, 'INSERT …'), ask(readOnly, 'SELECT 1')];
   await waitFor(() => expect(seen).toBe(2));
 
-  proxy.proxy.setView({ readWrite: remote(other.port), readOnly: remote(other.port) });
+  routeTo(other);
 
   const [first = null, second = null] = await Promise.all(unanswered);
   expect(errorText(first)).toMatch(/PROXY_OUTCOME_UNKNOWN/);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { nodeId } from '../../raft/core/types.ts';
+import { testCredentials } from '../support/node-credentials.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startFakeServer } from './fake-server.ts';
 import { ask, TestProxy } from './test-proxy.ts';
@@ -8,7 +8,7 @@ import { ask, TestProxy } from './test-proxy.ts';
 const position = { term: 1, membershipIndex: 1, commitIndex: 1, incarnation: 42 };
 
 async function proxyOf(node: string): Promise<TestProxy> {
-  const nodeCredentials = await makeNodeCredentials({ secret: 's', clusterId: '12345678', node });
+  const nodeCredentials = await testCredentials(node);
   const opened = await TestProxy.open({ nodeCredentials, workers: 2 });
   opened.proxy.followRaft(position);
   return opened;

@@ -8,6 +8,7 @@ import { isSameView, type ProxyTarget, type ProxyView } from '../../proxy/proxy-
 import type { FromWorker, ToWorker } from '../../proxy/worker/worker-messages.ts';
 import type { WorkerPoolOptions, Workers } from '../../proxy/worker-pool.ts';
 import { nodeId } from '../../raft/core/types.ts';
+import { unusedCredentials } from '../support/node-credentials.ts';
 import { FakeLeader } from './fake-leader.ts';
 
 // Goal: workers get a view only when needed. Method: workers that only record their messages.
@@ -65,6 +66,7 @@ async function openProxy(): Promise<{ proxy: NodeProxy; workers: RecordingWorker
   };
   const proxy = new NodeProxy(
     {
+      nodeCredentials: unusedCredentials,
       addresses: {
         readWrite: anyPort,
         readOnly: anyPort,

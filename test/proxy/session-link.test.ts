@@ -9,15 +9,15 @@ import { SessionLink } from '../../proxy/worker/session-link.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 function linkOn(socket: Socket): SessionLink {
-  const [link, session] = [new ForwardingLink(socket.setNoDelay()), new SessionLink()];
-  link.carry(session);
-  link.startHeartbeats({
+  const session = new SessionLink();
+  const link = new ForwardingLink(socket.setNoDelay(), {
     peer: 'n2',
     clock: new FakeClock(),
     silenceMs: 1000,
     hasOutageEnded: () => false,
     onSilent: () => undefined,
   });
+  link.carry(session);
   onTestFinished(() => void session.destroy());
   return session;
 }

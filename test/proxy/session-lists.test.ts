@@ -5,6 +5,7 @@ import { listedMax, SessionLists, sessionsToList } from '../../proxy/session-lis
 const session: ListedSession = {
   ...{ connectionId: 1, port: 'read-write', user: 'app', client: '10.0.0.5:1', isSecure: false },
   ageMs: 0,
+  busyMs: null,
 };
 
 test('concurrent callers share one request to the workers, and sessions are listed oldest first', async () => {

@@ -100,7 +100,7 @@ test('the forwarding node is notified of a switchover that began during the logi
 test('a moving session does not settle on a primary that announces the next switchover', () => {
   const worker = new TableUnderTest(here);
   const binding = { host: 'n2', port: 1, nodeId: nodeId('n2'), permission: null };
-  const client = { origin: null, tls: () => null };
+  const client = { origin: { address: '127.0.0.1', port: 1 }, tls: () => null };
   const dialogue = new ServerDialogue(new Backend({ binding, client }, worker.table), tracked);
 
   worker.newestServer.say(noticeFrame({ kind: 'switchover' }) ?? new Uint8Array());

@@ -6,9 +6,14 @@ import type { ProxyView } from '../../proxy/proxy-api.ts';
 import { SharedGate } from '../../proxy/shared-gate.ts';
 import { SharedMovedIds } from '../../proxy/shared-moved-ids.ts';
 import { SharedTimings } from '../../proxy/shared-timings.ts';
-import type { HeartbeatLink, SessionSocket } from '../../proxy/worker/session-socket.ts';
+import type {
+  HeartbeatLink,
+  SessionSocket,
+  SessionWorld,
+} from '../../proxy/worker/session-socket.ts';
 import { SessionTable, sweepMs } from '../../proxy/worker/session-table.ts';
 import type { FromWorker } from '../../proxy/worker/worker-messages.ts';
+import { unusedCredentials } from '../support/node-credentials.ts';
 import { answer, greeting, modern, Response } from './core/wire.ts';
 import { neverMs } from './fake-leader.ts';
 
@@ -89,7 +94,7 @@ export class TableUnderTest {
       },
       tls: null,
       serverTrust: null,
-      nodeCredentials: null,
+      nodeCredentials: unusedCredentials,
       passwords: new Map([['mover', 'secret']]),
       balancers: [],
       confirmedOnce: ['careful'],
@@ -97,18 +102,21 @@ export class TableUnderTest {
       readMode: 'read-index' as const,
       reservedUsers: [],
     };
-    this.table = new SessionTable(settings, (message) => this.posted.push(message), {
+    const connect = (): FakeSocket => {
+      const server = new FakeSocket();
+      this.#servers.push(server);
+      return server;
+    };
+    const world: SessionWorld = {
       monotonicNs: () => BigInt(this.#nowMs * 1e6),
       every: () => () => undefined,
-      connect: () => {
-        const server = new FakeSocket();
-        this.#servers.push(server);
-        return server;
-      },
+      connect,
       createForecast: () => ({ expectsCommit: () => true, learn: () => undefined }),
       ownAddresses: () => [],
       whenRead: (callback) => callback(),
-    });
+    };
+    const links = { dial: connect, dialForProbes: connect };
+    this.table = new SessionTable(settings, (message) => this.posted.push(message), world, links);
     this.gate.open('gate');
     this.gate.renew(neverMs);
     this.table.receive({ kind: 'view', view });
@@ -140,7 +148,7 @@ export class TableUnderTest {
     port: PortName = 'readWrite',
     { client = new FakeSocket(), readsFrames = port === 'forwardReadWrite' } = {},
   ): FakeSocket {
-    this.table.accept(client, port, null, readsFrames);
+    this.table.accept(client, port, { address: '127.0.0.1', port: 1 }, readsFrames);
     return client;
   }
 

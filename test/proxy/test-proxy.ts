@@ -1,14 +1,20 @@
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { expect } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { dialOptions } from '../../base/node-tls.ts';
+import { writeProxyHeader } from '../../proxy/core/login/proxy-header.ts';
 import { createProxy, defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
 import type { NodeProxy } from '../../proxy/node-proxy.ts';
 import type { PortName } from '../../proxy/options.ts';
+import { testCredentials } from '../support/node-credentials.ts';
 import { answer, query } from './core/wire.ts';
 import { FakeLeader, neverMs } from './fake-leader.ts';
 import type { FakeServer } from './fake-server.ts';
 import { RawStream } from './raw-stream.ts';
+
+const nodeCredentials = await testCredentials('n1');
 
 /** A proxy with real workers and sockets, under a leader that the test controls. */
 export class TestProxy {
@@ -25,6 +31,7 @@ export class TestProxy {
         forwardReadWrite: anyPort,
         forwardReadOnly: anyPort,
       },
+      nodeCredentials,
       host: this.leader,
       killConnections: () => Promise.resolve(),
       readAccounts: () => Promise.resolve([]),
@@ -53,6 +60,16 @@ export class TestProxy {
     const target = { kind: 'local', port: server.port } as const;
     this.proxy.setView({ readWrite: target, readOnly: target });
     this.proxy.openGate(1);
+  }
+
+  /** Connects to the forwarding port as another node does for a consumer of its binlog port. */
+  async asNode(): Promise<RawStream> {
+    const port = this.proxy.ports.forwardReadWrite;
+    const tls = dialOptions(await testCredentials('n2'), 'n1');
+    const socket = connectTls({ host: '127.0.0.1', port, ...tls });
+    this.#sockets.push(socket);
+    socket.write(writeProxyHeader({ address: '127.0.0.1', port: 1 }));
+    return new RawStream(socket);
   }
 
   client(port: PortName = 'readWrite'): RawStream {

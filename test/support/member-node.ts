@@ -3,6 +3,7 @@ import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SeededRandom } from '../../base/random.ts';
 import { openLevelLogStore } from '../../log-store/index.ts';
+import { linkSecurity } from '../../node/identity/node-credentials.ts';
 import {
   createRaftNode,
   defaultRaftTimings,
@@ -12,6 +13,7 @@ import {
   TcpTransport,
 } from '../../raft/index.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
+import { testCredentials } from './node-credentials.ts';
 
 export interface MemberNodeOptions {
   readonly id: string;
@@ -43,6 +45,7 @@ export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNo
   });
   store.startSegments();
   const voters = Object.keys(ports).map(nodeId);
+  const credentials = await testCredentials(self);
   const transport = new TcpTransport({
     self,
     listen: { host: '127.0.0.1', port: ports[self] ?? 0 },
@@ -51,6 +54,7 @@ export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNo
       .map((voter) => ({ id: voter, host: '127.0.0.1', port: ports[voter] ?? 0 })),
     clusterId: 'test',
     fingerprint: 'f',
+    security: linkSecurity(() => credentials),
     logger: silentLogger,
     random: new SeededRandom(seed),
     clock,

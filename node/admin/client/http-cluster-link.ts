@@ -93,8 +93,6 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRe
       return { path: '/bootstrap', body: request.request };
     case 'replay':
       return { path: '/replay', body: { decision: request.decision } };
-    case 'require-tls':
-      return { path: '/require-tls', body: {} };
     case 'restart':
       return { path: '/restart', body: { node: request.node } };
     case 'keep-marked':

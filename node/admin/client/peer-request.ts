@@ -3,7 +3,6 @@ import { Agent, type RequestOptions } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { codeOf } from '../../../base/errors.ts';
-import { foundNoTls } from '../../../base/tls-acceptor.ts';
 import type { AdminPeer } from '../../cluster/cluster-link.ts';
 import { type AdminTls, nodesServerName } from '../admin-tls.ts';
 import { sendHttp } from './http-request.ts';
@@ -12,10 +11,7 @@ import { sendHttp } from './http-request.ts';
 
 /** How this node proves to other nodes that it is a member. */
 export interface PeerAccess {
-  /** Derived from the cluster secret. Sent only to nodes that have no TLS. */
-  readonly password: string;
-  /** Null if this node has no certificate. */
-  readonly tls: AdminTls | null;
+  readonly tls: AdminTls;
 }
 
 export interface PeerRequest {
@@ -37,40 +33,11 @@ export interface PeerAnswer {
   readonly body: unknown;
 }
 
-/** Uses TLS, unless the peer has none and plain links are allowed. Rejects without an answer. */
+/** Rejects without an answer. */
 export async function requestPeer(
   peer: AdminPeer,
   request: PeerRequest,
-  { tls, password }: PeerAccess,
-): Promise<PeerAnswer> {
-  if (tls === null) return await requestPlain(peer, request, password);
-  try {
-    return await requestSecure(peer, request, tls);
-  } catch (thrown) {
-    if (!(foundNoTls(thrown) && tls.arePlainLinksAllowed())) throw thrown;
-    return await requestPlain(peer, request, password);
-  }
-}
-
-/** Streams the body of a response. Rejects unless the peer has TLS and answers with status 200. */
-export async function streamOfPeer(
-  peer: AdminPeer,
-  request: Pick<PeerRequest, 'path' | 'signal' | 'upload'>,
   { tls }: PeerAccess,
-): Promise<Readable> {
-  if (tls === null) throw new Error('this node has no certificate');
-  const connection = request.upload === undefined ? keptConnection : newConnection;
-  const response = await send(peer, request, connection(tls, peer));
-  if (response.statusCode === 200) return response;
-  throw new Error(
-    `${peer.id} answered with HTTP status ${response.statusCode}: ${await text(response)}`,
-  );
-}
-
-async function requestSecure(
-  peer: AdminPeer,
-  request: PeerRequest,
-  tls: AdminTls,
 ): Promise<PeerAnswer> {
   // A kept connection may have been closed, so only requests that can be repeated use one.
   if (request.body === undefined || request.isRepeatable === true) {
@@ -83,18 +50,18 @@ async function requestSecure(
   return await answerOf(await send(peer, request, newConnection(tls, peer)));
 }
 
-/** Sends the password with a `POST`, and with a `GET` only after the peer has asked for it. */
-async function requestPlain(
+/** Streams the body of a response. Rejects unless the peer answers with status 200. */
+export async function streamOfPeer(
   peer: AdminPeer,
-  request: PeerRequest,
-  password: string,
-): Promise<PeerAnswer> {
-  if (request.body === undefined) {
-    const answer = await answerOf(await send(peer, request, null));
-    if (answer.status !== 401) return answer;
-  }
-  const headers = { ...request.headers, authorization: `Bearer ${password}` };
-  return await answerOf(await send(peer, { ...request, headers }, null));
+  request: Pick<PeerRequest, 'path' | 'signal' | 'upload'>,
+  { tls }: PeerAccess,
+): Promise<Readable> {
+  const connection = request.upload === undefined ? keptConnection : newConnection;
+  const response = await send(peer, request, connection(tls, peer));
+  if (response.statusCode === 200) return response;
+  throw new Error(
+    `${peer.id} answered with HTTP status ${response.statusCode}: ${await text(response)}`,
+  );
 }
 
 function newConnection(tls: AdminTls, { id }: AdminPeer): RequestOptions {
@@ -120,7 +87,7 @@ function keptConnection(tls: AdminTls, { id }: AdminPeer): RequestOptions {
 function send(
   { host, adminPort: port }: AdminPeer,
   request: PeerRequest,
-  tls: RequestOptions | null,
+  tls: RequestOptions,
 ): Promise<IncomingMessage> {
   return sendHttp({ ...request, host, port, tls });
 }

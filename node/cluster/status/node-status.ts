@@ -57,7 +57,7 @@ export interface NodeStatus {
   readonly problems: readonly OwnProblem[];
   /** Nodes that refuse this one, each with its reason. */
   readonly refusals?: readonly PeerRefusal[];
-  /** Whether this node requires TLS on links to other nodes. */
+  /** Always true. Without it, version 0.7.0 would forward sessions to this node without TLS. */
   readonly isTlsRequired?: boolean;
   /** The format of this node's data directory. A node in degraded mode may omit it. */
   readonly format?: FormatStatus;

@@ -56,15 +56,7 @@ const warningCodes = [
   'account-settings',
 ] as const;
 /** Work in progress, and states that an operator has chosen. */
-const infoCodes = [
-  'restoring',
-  'seeding',
-  'drill',
-  'drained',
-  'removed',
-  'even-voters',
-  'tls-optional',
-] as const;
+const infoCodes = ['restoring', 'seeding', 'drill', 'drained', 'removed', 'even-voters'] as const;
 
 export type ProblemCode = (typeof errorCodes | typeof warningCodes | typeof infoCodes)[number];
 /**
@@ -347,10 +339,6 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     advice:
       'Run the interrupted import or cutover again, or repair replication at the old server. To see how to undo or end the move:',
     command: () => 'binraft cutover --help',
-  },
-  'tls-optional': {
-    advice: 'Upgrade the remaining nodes, then finish the upgrade, which requires TLS:',
-    command: ask('upgrade --finish'),
   },
   removed: { advice: 'It serves no clients, and you can stop it:', command: restart },
   'stands-still': {

@@ -1,3 +1,4 @@
+import { splitAccount } from '../../../base/account-name.ts';
 import { fromUtf8, latin1 } from '../../../base/bytes.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { killRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
@@ -72,11 +73,7 @@ function answerIn({ rows: [row = []] }: OwnAnswer): LoginReport {
 }
 
 function chosenIn(values: readonly string[]): ChosenAccount | null {
-  const [account, named] = values.map((value) => {
-    const text = fromUtf8(latin1(value));
-    const at = text.lastIndexOf('@');
-    return { user: text.slice(0, at), host: text.slice(at + 1) };
-  });
+  const [account, named] = values.map((value) => splitAccount(fromUtf8(latin1(value))));
   if (account === undefined || named === undefined) return null;
   // CURRENT_USER() drops the last byte of the longest possible name.
   const isCut = account.user === `${named.user.slice(0, -1)}\ufffd`;

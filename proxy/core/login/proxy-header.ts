@@ -33,7 +33,7 @@ const textBytesMax = 107;
 export const proxyHeaderBytesMax = 1024;
 
 const Version2 = { local: 0x20, proxy: 0x21, tcp4: 0x11, tcp6: 0x21 } as const;
-/** An empty field of a type that the protocol leaves to applications. Version 0.5.0 skips it. */
+/** An empty field of a type that the protocol leaves to applications. */
 const relayedField = Uint8Array.of(0xe0, 0, 0);
 const invalid = { kind: 'invalid' } as const;
 const incomplete = { kind: 'incomplete' } as const;

@@ -11,17 +11,14 @@ import {
 // not replayed: a repeated `SET @id = UUID()` would give another value. All SQL has one character
 // for each byte.
 
-/**
- * A pending SET TRANSACTION is sent as a changed variable of this name. Version 0.2.0 would ignore
- * a new field, but it ends a session whose variables it cannot set.
- */
+/** A pending SET TRANSACTION is sent as a changed variable of this name. */
 export const nextTransaction = 'next_transaction';
 
 /** The state that makes a new session equal to the old one, apart from prepared statements. */
 export interface SessionState {
   /** `CURRENT_USER()`, which must be the same on the new server. */
   readonly account: string;
-  /** The client's credentials. Version 0.2.0 does not send them. */
+  /** The client's credentials. Without them, a password file must have the account. */
   readonly secret?: LoginSecret | undefined;
   /** `CURRENT_ROLE()` and `LAST_INSERT_ID()`. */
   readonly roles: string;
@@ -32,12 +29,11 @@ export interface SessionState {
   readonly variables: SystemVariables;
   /** Only for a read-only session: see `seen-commits.ts`. */
   readonly seenCommits?: string;
-  /** See `previous-statement.ts`. Version 0.2.0 does not send this field. */
-  readonly previous?: {
+  /** See `previous-statement.ts`. */
+  readonly previous: {
     readonly foundRows: number;
     readonly backwardPrograms: readonly string[];
-    /** Version 0.4.0 and earlier do not send this field. */
-    readonly hadWarnings?: boolean;
+    readonly hadWarnings: boolean;
   };
 }
 
@@ -60,7 +56,7 @@ export function* restoreState(state: SessionState): Dialogue<string | null> {
 
 /** Restores what other commands would disturb, so it runs after statements have been prepared. */
 export function* finishState({ previous, variables }: SessionState): Dialogue<void> {
-  if (previous !== undefined) yield queryThatFinds(previous.foundRows);
+  yield queryThatFinds(previous.foundRows);
   // Without autocommit, the session would keep its lock on the table of variables.
   if (!hasAutocommit(variables)) yield 'ROLLBACK AND NO CHAIN NO RELEASE';
   const pending = variables.changed.find(([name]) => name === nextTransaction);

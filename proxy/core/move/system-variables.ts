@@ -90,7 +90,7 @@ export function* restoreVariables({ changed, defaults }: SystemVariables): Dialo
   }
 }
 
-/** It is off by default up to version 0.4.0, and sessions of version 0.5.0 can turn it off. */
+/** The proxy needs the GTIDs of commits, also from a session whose program has turned them off. */
 function keepsGtidTracking([name, value]: Setting): boolean {
   return name !== gtidTracking || value !== 'OFF';
 }

@@ -6,8 +6,6 @@ import { isWatched } from './watched-variables.ts';
 const maySetSavepoint = /savepoint|call\b|execute\b/i;
 /** MySQL allows PREPARE in no function or trigger, and HANDLER in no stored program. */
 const mayNameObject = /prepare|call|execute|handler/i;
-/** Any comment may stand between the two words. */
-const setsTransaction = /set\s+transaction\b|set\s*(?:\/\*|\*\/|--|#|[\xa0\xff]).*transaction/is;
 const asksForId = /\bconnection_id`?\s*\(/i;
 const mayStore = /\b(?:insert|update|replace|set|call)\b/i;
 const underscore = 0x5f;
@@ -35,8 +33,6 @@ export interface StatementAnswer {
 export class UnreportedState {
   /** Without autocommit, MySQL takes a savepoint before it says that a transaction has begun. */
   mayHaveSavepoint = false;
-  /** SET TRANSACTION may be pending. Version 0.2.0 does not report that in a session's state. */
-  mayHaveSetTransaction = false;
   /** It has sent something that can leave a statement from PREPARE, or an open HANDLER. */
   mayHaveNamedObjects = false;
   /** Rows or variables may name it by its id, which another session can have on the next server. */
@@ -53,16 +49,16 @@ export class UnreportedState {
     const isOpaque = isSeries || kind === 'other' || kind === 'savepoint';
     const sql = isOpaque || kind === 'set' || kind === 'rollback' ? fromLatin1(text) : '';
     const isEnd = kind === 'commit' || (kind === 'rollback' && !/\bto\b/i.test(sql));
-    // A session in a transaction does not move, and the end of the transaction clears both.
-    if (!hasFailed && (isEnd || answer.inTransaction)) this.#endTransaction();
+    // A session in a transaction does not move, and its end clears the savepoints.
+    if (!hasFailed && (isEnd || answer.inTransaction)) this.mayHaveSavepoint = false;
     this.#recordSavepoint(isOpaque && (!isWhole || maySetSavepoint.test(sql)), answer);
     this.mayHaveNamedObjects ||= kind === 'prepare' || (isOpaque && !isWhole);
     this.hasStoredId ||= (sql !== '' || kind === 'write') && storesId(text);
-    if (sql !== '') this.#recordText(sql);
+    this.mayHaveNamedObjects ||= mayNameObject.test(sql);
   }
 
   clear(): void {
-    this.#endTransaction();
+    this.mayHaveSavepoint = false;
     this.mayHaveNamedObjects = false;
     this.hasStoredId = false;
     this.reportedVariables.clear();
@@ -72,16 +68,6 @@ export class UnreportedState {
     // An error has no status, so it can hide that autocommit was turned off.
     if (isAutocommit && !hasFailed) this.mayHaveSavepoint = false;
     else this.mayHaveSavepoint ||= maySet;
-  }
-
-  #recordText(sql: string): void {
-    this.mayHaveNamedObjects ||= mayNameObject.test(sql);
-    this.mayHaveSetTransaction ||= setsTransaction.test(sql);
-  }
-
-  #endTransaction(): void {
-    this.mayHaveSavepoint = false;
-    this.mayHaveSetTransaction = false;
   }
 }
 

@@ -3,11 +3,8 @@ import type { SessionFacts } from '../login/session-facts.ts';
 import type { SessionState } from '../move/session-state.ts';
 
 // The frames that the node of a server sends to a node that has forwarded a session to it. Each
-// frame is three bytes of length, one byte of kind, and a body. Version 0.1.0 sends MySQL's bytes
-// without frames. Those begin with a greeting, whose fourth byte is 0, and no kind is 0.
-
-/** The ALPN name by which the forwarding node says that it reads frames. */
-export const framedLinkProtocol = 'binraft-session/2';
+// frame is three bytes of length, one byte of kind, and a body. A port that is full sends MySQL's
+// error without a frame. The fourth byte of that packet is 0, and no kind is 0.
 
 const Kind = { bytes: 1, mark: 2, switchover: 3, state: 4, markWithId: 9, facts: 10 } as const;
 const headerBytes = 4;
@@ -18,10 +15,7 @@ export interface LogMark {
   /** The term in which the session's server is the primary. */
   readonly term: number;
   readonly index: number;
-  /**
-   * The id of the session's connection, if it is not that of the greeting. Version 0.2.0 would
-   * search the log for the wrong id, so such a mark has a frame kind that it skips.
-   */
+  /** The id of the session's connection, if it is not that of the greeting. */
   readonly connectionId?: number;
 }
 
@@ -33,7 +27,6 @@ export type LinkItem =
   | LinkNotice
   | FactsNotice;
 
-/** Version 0.6.0 neither sends nor reads these. */
 export interface FactsNotice {
   readonly kind: 'facts';
   readonly facts: SessionFacts;
@@ -95,17 +88,12 @@ function writeHeader(writer: ByteWriter, kind: number, length: number): ByteWrit
   return writer.u32(length + kind * 2 ** 24);
 }
 
-/** Reads what another node sends, with or without frames. MySQL's bytes pass as they arrive. */
+/** Reads what another node sends. MySQL's bytes pass as they arrive. */
 export class LinkReader {
   #isFramed: boolean | null = null;
   /** The beginning of a header, or of a frame that is needed whole. */
   #waiting: Uint8Array = new Uint8Array();
   #bytesLeft = 0;
-
-  /** False until the first four bytes have arrived. */
-  get isFramed(): boolean {
-    return this.#isFramed === true;
-  }
 
   /** Frames of unknown kinds are skipped. */
   take(received: Uint8Array): readonly LinkItem[] {

@@ -14,19 +14,12 @@ import { proxyHeaderBytesMax } from '../login/proxy-header.ts';
 // Credit lets a node read its connection even while its session does not, so a heartbeat never
 // waits behind the data of a slow client.
 
-/** The ALPN name of such a connection. Its data is that of `framedLinkProtocol`. */
-export const heartbeatLinkProtocol = 'binraft-session/3';
-/**
- * The same, from a node that reads frames for read-only sessions too. Version 0.5.0 would move
- * such a session to the primary if it got the session's state.
- */
-export const readerFramesProtocol = 'binraft-session/4';
-/** The same, and the link may carry one session after another. Version 0.6.0 does not offer it. */
-export const reusableLinkProtocol = 'binraft-session/5';
+/** The ALPN name of such a connection. The data to the forwarding node is in `link-frames.ts`. */
+export const sessionProtocol = 'binraft-session/5';
 export const heartbeatMs = 1000;
 /**
  * A node stops writing while the other one's session has this much to read. That is half of the
- * 1 MiB that a session may cost, and more than the 256 KiB for which version 0.5.0 gives credit.
+ * 1 MiB that a session may cost.
  */
 export const windowBytes: number = 512 * 1024;
 

@@ -6,6 +6,7 @@ import type { Entry } from '../../../raft/core/entry.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { lowPort } from '../../support/low-port.ts';
+import { testAccess } from '../../support/node-credentials.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const host = '127.0.0.1';
@@ -33,13 +34,7 @@ export async function playNodes(entries: readonly Entry[], nodes: readonly Playe
       listen: { host, port },
       self,
       members,
-      access: {
-        password,
-        tls: null,
-        account: () => null,
-        openReads: 'everywhere',
-        areTransfersGuarded: () => true,
-      },
+      access: await testAccess(self, { password }),
       local: { status } as Partial<LocalMember> as LocalMember,
       log,
       backups,

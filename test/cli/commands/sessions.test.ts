@@ -10,6 +10,7 @@ test("sessions are listed with the client's address, and omissions are reported"
     ageMs: 3_000_000,
     port: 'read-write',
     isSecure: true,
+    busyMs: null,
   };
   const odd = { user: 'a\u001b[2J', connectionId: 140, client: '[::1]:9', ageMs: 4000 };
   const sessions = [first, { ...first, ...odd, isSecure: false }];

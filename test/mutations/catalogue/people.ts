@@ -28,9 +28,9 @@ export const peopleMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'raft/origin/origin-guard.ts',
-        find: 'admit(peer: NodeId, announced: AnnouncedOrigin): MessageFilter | null {',
+        find: 'admit(peer: NodeId, announced: LogOrigin | null): MessageFilter | null {',
         replace:
-          "admit(peer: NodeId, announced: AnnouncedOrigin): MessageFilter | null { return () => 'deliver';",
+          "admit(peer: NodeId, announced: LogOrigin | null): MessageFilter | null { return () => 'deliver';",
       },
     ],
     scenario: 'cluster',

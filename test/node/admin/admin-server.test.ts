@@ -19,22 +19,21 @@ import type {
 } from '../../../node/cluster/status/suspect-statement.ts';
 import type { ListedSession, SessionList } from '../../../proxy/index.ts';
 import { nodeId, term } from '../../../raft/core/types.ts';
-import type { RequireTlsReport } from '../../../raft/index.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { latencyReport } from '../../support/latency-report.ts';
 import { lowPort } from '../../support/low-port.ts';
+import { testAccess } from '../../support/node-credentials.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 import { requestMemberChange } from '../../support/request-member-change.ts';
 
 const host = '127.0.0.1';
 const password = 'admin-password';
-const access: AdminAccess = {
-  password,
-  tls: null,
-  account: () => ({ user: 'administrator', password: 'chosen by hand' }),
-  openReads: 'everywhere',
-  areTransfersGuarded: () => false,
-};
+const authorization = `Bearer ${password}`;
+const account = () => ({ user: 'administrator', password: 'chosen by hand' });
+const accessOf = async (node: string): Promise<AdminAccess> => ({
+  ...(await testAccess(node, { password })),
+  account,
+});
 const opened: AdminServer[] = [];
 
 afterEach(async () => {
@@ -67,6 +66,7 @@ class FakeHost implements LocalMember {
       client: '10.0.0.5:1234',
       port: 'read-write',
       isSecure: true,
+      busyMs: null,
       ageMs: 9,
     };
     return Promise.resolve({ sessions: [session], total: 1 });
@@ -90,10 +90,6 @@ class FakeHost implements LocalMember {
   changeMembers(request: MemberRequest): Promise<MemberReport> {
     this.changes.push(request);
     return Promise.resolve({ outcome: 'changed', reason: `by ${this.current.node}` });
-  }
-
-  requireTls(): Promise<RequireTlsReport> {
-    return Promise.resolve({ outcome: 'required', reason: `by ${this.current.node}` });
   }
 
   transfer(target: string | null): Promise<TransferReport> {
@@ -135,7 +131,7 @@ async function pair({ isLeaderUp = true } = {}): Promise<Pair> {
       listen,
       self,
       members,
-      access,
+      access: await accessOf(self),
       local: node,
       logger: silentLogger,
     });
@@ -152,7 +148,7 @@ function get(port: number, path: string): Promise<Response> {
 }
 
 function post(port: number, body: string, type = 'application/json'): Promise<Response> {
-  const init = { method: 'POST', headers: { 'content-type': type }, body };
+  const init = { method: 'POST', headers: { 'content-type': type, authorization }, body };
   return fetch(`http://${host}:${port}/transfer`, init);
 }
 
@@ -246,7 +242,7 @@ test('metrics are Prometheus text with the current values', async () => {
 
 test('a transfer asked of any node is carried out by the leader', async () => {
   const { n1, n2, ports } = await pair();
-  const report = await requestTransfer({ host, port: ports.n2 }, 'n2');
+  const report = await requestTransfer({ host, port: ports.n2, authorization }, 'n2');
   expect(report).toMatchObject({ outcome: 'handed-over', from: 'n1', to: 'n2' });
   expect(n1.asked).toEqual(['n2']);
   expect(n2.asked).toEqual([]);
@@ -254,7 +250,7 @@ test('a transfer asked of any node is carried out by the leader', async () => {
 
 test('the leader chooses the target of a transfer that names none', async () => {
   const { n1, ports } = await pair();
-  await requestTransfer({ host, port: ports.n1 }, null);
+  await requestTransfer({ host, port: ports.n1, authorization }, null);
   expect(n1.asked).toEqual([null]);
 });
 
@@ -262,14 +258,14 @@ test('a transfer to a node that a reader holds up is refused with the account, a
   const { n1, n2, ports } = await pair();
   const heldBy = 'a session of app (connection 7) holds rows of shop.orders';
   n2.current = nodeStatus({ node: 'n2', mysql: { heldBy } });
-  const report = await requestTransfer({ host, port: ports.n1 }, 'n2');
+  const report = await requestTransfer({ host, port: ports.n1, authorization }, 'n2');
   expect(report).toMatchObject({ outcome: 'refused', reason: expect.stringContaining(heldBy) });
   expect(n1.asked).toEqual([]);
 });
 
 test('a transfer to the node that leads already is refused', async () => {
   const { n1, ports } = await pair();
-  const report = await requestTransfer({ host, port: ports.n2 }, 'n1');
+  const report = await requestTransfer({ host, port: ports.n2, authorization }, 'n1');
   expect(report).toMatchObject({ outcome: 'refused', reason: 'n1 leads already' });
   expect(n1.asked).toEqual([]);
 });
@@ -296,7 +292,7 @@ test.each([
 
 test('the refusal of an unknown node lists the members', async () => {
   const { ports } = await pair();
-  const refused = requestTransfer({ host, port: ports.n2 }, 'n9');
+  const refused = requestTransfer({ host, port: ports.n2, authorization }, 'n9');
   await expect(refused).rejects.toMatchObject({
     code: 'ADMIN_REFUSED',
     message: expect.stringContaining('nodes are n1, n2'),
@@ -315,7 +311,7 @@ test('the refusal of an unknown route lists the routes', async () => {
 
 test('when the leader does not answer, the outcome of a transfer is unknown, and the command says so', async () => {
   const { ports } = await pair({ isLeaderUp: false });
-  const address = { host, port: ports.n2 };
+  const address = { host, port: ports.n2, authorization };
   expect(await requestTransfer(address, 'n2')).toMatchObject({
     outcome: 'unknown',
     from: 'n1',
@@ -333,7 +329,7 @@ test('when the leader does not answer, the outcome of a transfer is unknown, and
 test('two nodes that each take the other for the leader do not pass a transfer back and forth', async () => {
   const { n1, n2, ports } = await pair();
   n1.current = nodeStatus({ node: 'n1', raft: { leaderId: nodeId('n2') } });
-  await requestTransfer({ host, port: ports.n2 }, null);
+  await requestTransfer({ host, port: ports.n2, authorization }, null);
   expect([n1.asked, n2.asked]).toEqual([[null], []]);
 });
 
@@ -443,13 +439,13 @@ test('the exit reason of a node is in the status of the others until it answers 
   await announceExit(
     others,
     { node: 'n1', ...words },
-    new HttpClusterLink({ tls: null, password: 'a wrong one' }, new SystemClock()),
+    new HttpClusterLink(await accessOf('n4'), new SystemClock()),
   );
   expect((await fetchCluster({ host, port: ports.n2 })).nodes[0]).not.toHaveProperty('lastWords');
   await announceExit(
     others,
     { node: 'n1', ...words },
-    new HttpClusterLink(access, new SystemClock()),
+    new HttpClusterLink(await accessOf('n1'), new SystemClock()),
   );
   expect((await fetchCluster({ host, port: ports.n2 })).nodes[0]).toMatchObject({
     lastWords: words,
@@ -461,7 +457,7 @@ test('the exit reason of a node is in the status of the others until it answers 
     listen,
     self: 'n1',
     members,
-    access,
+    access: await accessOf('n1'),
     local: n1,
     logger: silentLogger,
   });
@@ -481,7 +477,7 @@ test('a port that is taken is a fatal error with its own code', async () => {
     listen,
     self: 'n2',
     members: [],
-    access,
+    access: await accessOf('n2'),
     local: new FakeHost(nodeStatus()),
     logger: silentLogger,
   });

@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer, request } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { connect, createServer as createPlainServer } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -46,20 +48,14 @@ async function accessOf(
   of = secret,
   hasLeft: (id: string) => boolean = () => false,
 ): Promise<AdminAccess> {
-  const administrator = { user: 'administrator', passwordFile: '' };
   return adminAccess(
-    {
-      accounts: { clusterSecretFile: '', app: null, administrator, binlog: null, others: [] },
-      admin: { openReads: 'loopback' },
-      dataDirectory: '/nowhere',
-      members,
-    },
+    { admin: { openReads: 'loopback' }, members },
     {
       secret: of,
       identity: tlsIdentity({ node, tls: null, members }, authority),
       credentials: await makeNodeCredentials({ node, clusterId, secret: of }),
     },
-    { administrator: () => ({ user: administrator.user, password: 'chosen by hand' }), hasLeft },
+    { administrator: () => ({ user: 'administrator', password: 'chosen by hand' }), hasLeft },
   );
 }
 
@@ -154,14 +150,16 @@ test('an urgent report reuses a connection, and opens a new one if that has just
   server.close();
 });
 
-test('a node without TLS is reached over plain HTTP only while plain links are allowed', async () => {
-  const n1 = await accessOf('n1');
-  const { adminPort, transfers } = await serve({ ...n1, tls: null });
-  const peer = { id: 'n2', host, adminPort };
-  expect(await requestPeer(peer, wanted, n1)).toMatchObject({ isOk: true });
-  const tls = n1.tls && { ...n1.tls, arePlainLinksAllowed: () => false };
-  await expect(requestPeer(peer, wanted, { ...n1, tls })).rejects.toThrow();
-  expect(transfers).toEqual([null]);
+test('a node that answers without TLS is sent no request', async () => {
+  const requests: unknown[] = [];
+  await using old = createHttpServer(({ url }, response) =>
+    response.end(String(requests.push(url))),
+  );
+  await once(old.listen(0, host), 'listening');
+  const peer = { id: 'n2', host, adminPort: (old.address() as AddressInfo).port };
+
+  await expect(requestPeer(peer, wanted, await accessOf('n1'))).rejects.toThrow();
+  expect(requests).toEqual([]);
 });
 
 test('clients verify the port with ca.pem, and need no certificate; HTTP is answered too', async () => {

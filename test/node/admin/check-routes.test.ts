@@ -11,6 +11,7 @@ import type { LocalMember } from '../../../node/cluster/local-member.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { eventually } from '../../support/eventually.ts';
 import { lowPort } from '../../support/low-port.ts';
+import { testAccess } from '../../support/node-credentials.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const host = '127.0.0.1';
@@ -29,13 +30,7 @@ async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
     listen: { host, port },
     self: 'n2',
     members: [],
-    access: {
-      password,
-      tls: null,
-      account: () => null,
-      openReads: 'everywhere',
-      areTransfersGuarded: () => true,
-    },
+    access: await testAccess('n2', { password }),
     local: node as LocalMember,
     ...(comparison !== null && { comparison: comparison as CheckHost }),
     logger: silentLogger,
@@ -45,12 +40,11 @@ async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
   return port;
 }
 
-function peerAt(adminPort: number, secret = password): ComparedNode {
+const [member, stranger] = await Promise.all([testAccess('n1'), testAccess('n4')]);
+
+function peerAt(adminPort: number, access = member): ComparedNode {
   const { signal } = new AbortController();
-  return comparedPeer(
-    { id: 'n2', host, adminPort },
-    { session: 's', access: { password: secret, tls: null }, signal },
-  );
+  return comparedPeer({ id: 'n2', host, adminPort }, { session: 's', access, signal });
 }
 
 const equal: CheckReport = {
@@ -108,9 +102,9 @@ test('the error names a node that does not take the request, or is unreachable',
   await expect(printed(witness)).rejects.toThrow('runs an older version');
 });
 
-test('comparison requests need the password', async () => {
+test('comparison requests need the certificate of a member', async () => {
   const port = await serve({ compare: () => Promise.reject(new Error('never asked')) });
-  await expect(peerAt(port, 'another').ask('hold', {})).rejects.toThrow('HTTP status 401');
+  await expect(peerAt(port, stranger).ask('hold', {})).rejects.toThrow('HTTP status 401');
 });
 
 test('a comparison is shown as a table, with what was asked for', async () => {

@@ -8,6 +8,7 @@ import { adminServer } from '../../support/admin-server.ts';
 import { ArrayRaft } from '../../support/array-raft.ts';
 import { eventually } from '../../support/eventually.ts';
 import { lowPort } from '../../support/low-port.ts';
+import { testAccess } from '../../support/node-credentials.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const host = '127.0.0.1';
@@ -25,13 +26,7 @@ async function serve(): Promise<string> {
     listen: { host, port },
     self: 'n2',
     members: [],
-    access: {
-      password: 'admin-password',
-      tls: null,
-      account: () => null,
-      openReads: 'everywhere',
-      areTransfersGuarded: () => true,
-    },
+    access: await testAccess('n2'),
     local: node as LocalMember,
     log: raft,
     logger: silentLogger,

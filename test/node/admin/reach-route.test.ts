@@ -5,6 +5,7 @@ import type { ReachReport } from '../../../node/admin/reach-route.ts';
 import type { LocalMember } from '../../../node/cluster/local-member.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { lowPorts } from '../../support/low-port.ts';
+import { testAccess } from '../../support/node-credentials.ts';
 
 const host = '127.0.0.1';
 const closers: (() => Promise<unknown>)[] = [];
@@ -35,13 +36,7 @@ test('a node reports which ports of the others it reaches, and concurrent reques
       { id: 'n1', host, raftPort: 1, adminPort: own, ...ports },
       { id: 'n2', host, raftPort: raft, adminPort: admin, ...ports },
     ],
-    access: {
-      password: 'secret',
-      tls: null,
-      account: () => null,
-      openReads: 'everywhere',
-      areTransfersGuarded: () => true,
-    },
+    access: await testAccess('n1', { password: 'secret' }),
     local: {} as LocalMember,
     logger: silentLogger,
   });

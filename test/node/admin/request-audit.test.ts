@@ -32,11 +32,9 @@ const basic = (login: string): Record<string, string> => ({
 const alice = basic('alice:chosen by hand');
 
 async function accessOf(node: string): Promise<AdminAccess> {
-  const administrator = { user: 'alice', passwordFile: '' };
-  const accounts = { clusterSecretFile: '', app: null, administrator, binlog: null, others: [] };
   const identity = tlsIdentity({ node, tls: null, members }, authority);
   return adminAccess(
-    { accounts, admin: { openReads: 'everywhere' }, dataDirectory: '/nowhere', members },
+    { admin: { openReads: 'everywhere' }, members },
     { secret, identity, credentials: await makeNodeCredentials({ node, clusterId, secret }) },
     { administrator: () => ({ user: 'alice', password: 'chosen by hand' }) },
   );
@@ -141,7 +139,7 @@ test('only the certificate of a node marks a request as forwarded', async () => 
     isOk: true,
   });
   await send('/transfer', { ...headers, ...alice }, body);
-  await send('/transfer', { ...headers, authorization: `Bearer ${n2.password}` }, body);
+  await send('/transfer', { ...headers, authorization: `Bearer ${n2.passwords()[0]}` }, body);
   expect(await records()).toMatchObject([{ account: 'alice' }, { account: '(cluster secret)' }]);
 });
 

@@ -13,6 +13,7 @@ import { derivePassword } from '../../../node/identity/secrets.ts';
 import { adminServer } from '../../support/admin-server.ts';
 import { latencyReport } from '../../support/latency-report.ts';
 import { lowPort } from '../../support/low-port.ts';
+import { testAccess } from '../../support/node-credentials.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const host = '127.0.0.1';
@@ -58,11 +59,9 @@ async function serve(
     self: 'n1',
     members: [{ id: 'n1', host: 'db1.example', adminPort: port }],
     access: {
-      password: derivePassword(secret, 'admin'),
-      tls: null,
+      ...(await testAccess('n1', { password: derivePassword(secret, 'admin') })),
       account: () => ({ user: 'administrator', password: 'chosen: by hand' }),
       openReads: 'loopback',
-      areTransfersGuarded: () => true,
       ...change,
     },
     local: node as LocalMember,
@@ -217,7 +216,7 @@ test.each(['/health', '/ready', '/metrics'])('%s never asks for a password', asy
 });
 
 test('a page that uses DNS rebinding can neither read nor start a switchover', async () => {
-  const { port, transfers } = await serve({ areTransfersGuarded: () => false });
+  const { port, transfers } = await serve();
   const name = `pages.example:${port}`;
   for (const path of reads)
     expect((await ask(port, path, { headers: { host: name } })).status).toBe(401);
@@ -229,8 +228,8 @@ test('a page that uses DNS rebinding can neither read nor start a switchover', a
 test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-data; boundary=a'])(
   'the content type %s, which browsers send across sites without a preflight, is refused',
   async (type) => {
-    const { port, transfers } = await serve({ areTransfersGuarded: () => false });
-    const headers = { 'content-type': type };
+    const { port, transfers } = await serve();
+    const headers = { 'content-type': type, authorization: ofPeople };
     expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(415);
     // This is the preflight that a browser sends before JSON.
     const asked = await fetch(`http://${host}:${port}/transfer`, { method: 'OPTIONS' });
@@ -252,15 +251,11 @@ test.each([
   expect(transfers).toHaveLength(status === 200 ? 1 : 0);
 });
 
-test('in a cluster of the first release, a switchover still needs no password', async () => {
-  const { port, transfers } = await serve({
-    account: () => null,
-    openReads: 'everywhere',
-    areTransfersGuarded: () => false,
-  });
-  for (const headers of [json, { ...json, host: 'any.example' }])
-    expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(200);
-  expect(transfers).toEqual([null, null]);
+test('a switchover needs a password, also in a cluster without an administrator', async () => {
+  const { port, transfers } = await serve({ account: () => null, openReads: 'everywhere' });
+  for (const path of ['/transfer', '/warm'])
+    expect((await ask(port, path, { ...anyOrder, headers: json })).status).toBe(401);
+  expect(transfers).toEqual([]);
 });
 
 test.each([

@@ -3,10 +3,7 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
 import type { NodeConfig } from '../../../node/config/config-schema.ts';
 import type { ClusterSecrets } from '../../../node/config/secret-files.ts';
-import {
-  currentCredentials,
-  type NodeCredentials,
-} from '../../../node/identity/node-credentials.ts';
+import type { NodeCredentials } from '../../../node/identity/node-credentials.ts';
 import { OwnCertificates } from '../../../node/identity/own-certificates.ts';
 import { derivePassword } from '../../../node/identity/secrets.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -59,11 +56,10 @@ async function pass(clock: FakeClock, ms: number): Promise<void> {
 
 test('certificates are renewed after two months', async () => {
   const { clock, own, renewed, stop } = await start();
-  const current = currentCredentials(own);
   await pass(clock, 61 * dayMs);
-  expect([renewed, current?.().certificate]).toEqual([[], 'made on day 0']);
+  expect([renewed, own.credentials.certificate]).toEqual([[], 'made on day 0']);
   await pass(clock, dayMs);
-  expect([renewed, current?.().certificate]).toEqual([['made on day 62'], 'made on day 62']);
+  expect([renewed, own.credentials.certificate]).toEqual([['made on day 62'], 'made on day 62']);
   stop();
   await pass(clock, 100 * dayMs);
   expect(renewed).toHaveLength(1);

@@ -14,7 +14,6 @@ const well = {
   replicationStop: null,
   waitsFor: null,
   disk: null,
-  isTlsMissing: false,
 };
 const gib = 1024 ** 3;
 const disk = { freeBytes: 40 * gib, logBytes: 100 * gib, mysqlBytes: 60.5 * gib };
@@ -55,11 +54,6 @@ test.each([
     [
       'disk-fills its disk will be full in about 3 days at the current rate: 40 GiB are free, the log takes 100 GiB, MySQL 61 GiB',
     ],
-  ],
-  [
-    'links without TLS',
-    { isTlsMissing: true },
-    ['tls-optional connections without TLS are still accepted, for nodes of version 0.1.0a'],
   ],
   ['another secret', { failure: failure('MYSQL_ACCESS_DENIED') }, ['wrong-secret why']],
   ['a server that was just ended', { failure: failure(null) }, []],

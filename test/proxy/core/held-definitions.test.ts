@@ -128,7 +128,7 @@ test('a verdict from before a move does not send the command', () => {
   const session = sending(program);
   session.step({ kind: 'left' });
   answer(session, null);
-  session.step({ kind: 'arrived', statementIds: [] });
+  session.step({ kind: 'arrived', statementIds: [], backwardPrograms: [], hadWarnings: true });
   answer(session, null);
   expect(session.toServer).toHaveLength(0);
   answer(session, null, 1);

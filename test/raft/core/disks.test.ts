@@ -386,24 +386,24 @@ test('an emptied member does not count in a log of version 0.1.0a, which has no 
 
 test('a learner that would not count is not promoted into a majority that needs it', () => {
   const added: Member = { ...voterMember(nodeId('n2')), kind: 'learner', promotion: 'voter' };
+  const silent: Member = { ...voterMember(nodeId('n3')), kind: 'learner' };
   const n1 = node({
     term: 1,
     terms: [1],
     isNew: false,
-    members: [voterMember(nodeId('n1')), added],
+    members: [voterMember(nodeId('n1')), added, silent],
   });
   n1.leadReady([]);
   n1.receive('n2', introduction('2'));
+  const kindOfAdded = (): unknown => n1.status.peers.find(({ id }) => id === added.id)?.kind;
 
-  for (let tick = 0; tick < 100; tick += 1) {
-    n1.step({ kind: 'tick', isUpgrading: true });
-    n1.persist();
-    n1.acknowledge('n2', n1.status.lastIndex);
-  }
-  expect(n1.status).toMatchObject({ role: 'leader', peers: [{ kind: 'learner' }] });
-
+  // A log without disk ids gets them only when every member has reported its disk.
   goOn(n1, 100, ['n2']);
-  expect(n1.status).toMatchObject({ role: 'leader', peers: [{ kind: 'voter' }] });
+  expect([n1.status.role, kindOfAdded()]).toEqual(['leader', 'learner']);
+
+  n1.receive('n3', introduction('3'));
+  goOn(n1, 100, ['n2']);
+  expect([n1.status.role, kindOfAdded()]).toEqual(['leader', 'voter']);
 });
 
 test.each([

@@ -42,8 +42,6 @@ class Guarded {
   readonly calls: string[] = [];
   status: RaftStatus;
   isDiskFull = false;
-  /** The configuration that a peer reports when it is asked. */
-  reported: Membership | null = null;
   #text: string | null = null;
   readonly file: StateFile = {
     path: 'origin.json',
@@ -67,7 +65,6 @@ class Guarded {
       recorded,
       foreignPeers: new Set(foreignPeers),
       status: () => this.status,
-      membershipOf: () => Promise.resolve(this.reported),
       reconnect: (peer) => this.calls.push(`reconnect ${peer ?? 'all'}`),
       onBarred: (isBarred) => this.calls.push(isBarred ? 'barred' : 'free'),
       logger: silentLogger,
@@ -166,86 +163,11 @@ test('an empty node takes nothing from a leader before it has recorded the origi
   expect(node.guard.admit(n3, theirs)).toBeNull();
 });
 
-test.each([
-  ['a voter on a disk of this cluster', { disk: '2', mayVote: true, persistedIndex: 9 }, 'deliver'],
-  ['an emptied node', { disk: 'b', mayVote: false, persistedIndex: 0 }, 'deliver'],
-  ['a node that waits to be admitted', { disk: 'b', mayVote: false, persistedIndex: 9 }, 'deliver'],
-  ['a voter on an unknown disk', { disk: 'b', mayVote: true, persistedIndex: 9 }, 'drop'],
-])(
-  'a node of version 0.5.0 is judged by its introduction: %s',
-  (_, { disk, ...fields }, verdict) => {
-    const filter = member().guard.admit(n2, 'unsaid');
-    const said = { ...introduction, ...fields, disk: { id: diskOf(disk), isNew: true } } as Message;
-
-    expect([filter?.(append), filter?.(said), filter?.(append)]).toEqual([
-      'drop',
-      verdict,
-      verdict,
-    ]);
-  },
-);
-
-const voterOnDisk = (digit: string): Message =>
-  ({
-    ...introduction,
-    disk: { id: diskOf(digit), isNew: true },
-    mayVote: true,
-    persistedIndex: 9,
-  }) as Message;
-
 /** These disks vote, and those are learners. */
 function withLearners(voters: string, learners: string): Membership {
   const others = clusterOf(learners).incoming.map((one): Member => ({ ...one, kind: 'learner' }));
   return { incoming: [...clusterOf(voters).incoming, ...others], outgoing: [] };
 }
-
-test.each([
-  ['it was added', clusterOf('1234'), false],
-  ['all other voters were replaced', clusterOf('145'), false],
-  ['this node has lost its vote', withLearners('234', '1'), false],
-  ['it has founded a cluster that waits for this node', withLearners('4', '123'), true],
-  ['it has also overwritten one node of version 0.5.0', withLearners('42', '13'), true],
-  ['it is not the voter that the answer names', clusterOf('125'), true],
-])(
-  'an unknown voter of version 0.5.0 is asked for its configuration: %s',
-  async (_, reported, isForeign) => {
-    const node = member();
-    node.reported = reported;
-    const filter = node.guard.admit(n2, 'unsaid');
-
-    expect(filter?.(voterOnDisk('4'))).toBe('drop');
-    expect([node.guard.isForeign(n2), node.guard.isInDoubt(n2)]).toEqual([true, true]);
-    await settled();
-
-    expect([node.guard.isForeign(n2), node.guard.isInDoubt(n2)]).toEqual([isForeign, false]);
-    expect(filter?.(append)).toBe(isForeign ? 'drop' : 'reconnect');
-    expect(node.guard.admit(n2, 'unsaid')?.(voterOnDisk('4'))).toBe(isForeign ? 'drop' : 'deliver');
-  },
-);
-
-test('an unknown voter that does not answer stays foreign, and is asked again', async () => {
-  const node = member();
-  node.guard.admit(n2, 'unsaid')?.(voterOnDisk('4'));
-  await settled();
-  expect(node.guard.isForeign(n2)).toBe(true);
-
-  node.reported = clusterOf('1234');
-  node.guard.refusedBy(n2);
-  await settled();
-
-  expect(node.guard.isForeign(n2)).toBe(false);
-});
-
-test('a late answer does not clear a peer that has come back with another log', async () => {
-  const node = member();
-  node.reported = clusterOf('1234');
-  node.guard.admit(n2, 'unsaid')?.(voterOnDisk('4'));
-
-  node.guard.admit(n2, theirs);
-  await settled();
-
-  expect(node.guard.isForeign(n2)).toBe(true);
-});
 
 test('without a digest, nodes still know each other after the votes have moved to the learners', () => {
   const [before, after] = [withLearners('123', '456'), withLearners('456', '123')];

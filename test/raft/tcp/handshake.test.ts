@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
-import { pack } from 'msgpackr';
+import { pack, unpack } from 'msgpackr';
 import { expect, test } from 'vitest';
-import { logIndex, type NodeId } from '../../../raft/core/types.ts';
+import { logIndex } from '../../../raft/core/types.ts';
 import {
   decodeAnswer,
   encodeAnswer,
@@ -10,8 +10,7 @@ import {
   type HelloVerdict,
   validateHello,
 } from '../../../raft/tcp/handshake.ts';
-import type { Channel } from '../../../raft/tcp/link-security.ts';
-import { plainWireVersion, wireVersion } from '../../../raft/tcp/wire-codec.ts';
+import { wireVersion } from '../../../raft/tcp/wire-codec.ts';
 import { anyBytes } from '../../support/any-bytes.ts';
 import { mustReach } from '../../support/must-reach.ts';
 import { n1, n2, n3 } from '../shell-fakes.ts';
@@ -21,40 +20,39 @@ const here = { ...cluster, self: n1 };
 const membershipIndex = logIndex(7);
 const address = { host: '10.0.0.2', port: 7204 };
 const hello: Hello = {
-  wireVersion: plainWireVersion,
   ...cluster,
   from: n2,
   to: n1,
   address,
   membershipIndex,
-  plainLinks: 'refused',
-  origin: 'unsaid',
+  origin: null,
 };
-const plain: Channel = { kind: 'plain', isAllowed: true };
 
-/** Validates a plaintext hello at a node that still allows plaintext. */
 function validated(called: Hello, at: Parameters<typeof validateHello>[1] = here): HelloVerdict {
-  return validateHello(encodeHello(called, 'plain'), at, plain);
+  return validateHello(encodeHello(called), at, n2);
 }
 
 test('a node of the same cluster and settings is accepted, and says where it is', () => {
-  expect(validated(hello)).toEqual({
-    kind: 'accepted',
-    from: n2,
-    address,
-    membershipIndex: null,
-    plainLinks: null,
-    origin: 'unsaid',
-  });
-  expect(validated({ ...hello, address: null })).toEqual({
-    kind: 'accepted',
-    from: n2,
-    address: null,
-    membershipIndex: null,
-    plainLinks: null,
-    origin: 'unsaid',
-  });
+  const accepted = { kind: 'accepted', from: n2, address, membershipIndex, origin: null };
+
+  expect(validated(hello)).toEqual(accepted);
+  expect(validated({ ...hello, address: null })).toEqual({ ...accepted, address: null });
 });
+
+const fields = ['binraft', 3, 'c1', 'f1', 'm1', 'n2', 'n1', '10.0.0.2', 7204, 7];
+
+test('the hello and its answer have the fields that version 0.7.0 reads, in its order', () => {
+  expect(unpack(encodeHello(hello))).toEqual([...fields, 'refused', '']);
+  expect(unpack(encodeAnswer(validated(hello)))).toEqual([true, 4, 'refused']);
+});
+
+test.each(['allowed', 'refused', 'unknown'])(
+  'a node of version 0.7.0 is accepted if its rule for links without TLS is "%s"',
+  (rule) => {
+    expect(validateHello(pack([...fields, rule, '']), here, n2).kind).toBe('accepted');
+    expect(decodeAnswer(pack([true, 4, rule]))).toEqual({ kind: 'accepted', wireVersion: 4 });
+  },
+);
 
 test('initial members are compared only while neither side has a newer configuration', () => {
   const other = { ...hello, initialMembers: 'm2' };
@@ -71,7 +69,6 @@ test('a node that calls itself is refused', () => {
 });
 
 test.each([
-  ['wire-version', { ...hello, wireVersion: plainWireVersion + 1 }],
   ['cluster-id', { ...hello, clusterId: 'c2' }],
   ['config-fingerprint', { ...hello, fingerprint: 'f2' }],
   ['wrong-node', { ...hello, to: n3 }],
@@ -79,50 +76,35 @@ test.each([
   expect(validated(wrong)).toMatchObject({ kind: 'refused', reason });
 });
 
-test('over TLS the node id must match the certificate', () => {
-  const overTls = (caller: NodeId): HelloVerdict =>
-    validateHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller });
-
-  expect(overTls(n2)).toEqual({
-    kind: 'accepted',
-    from: n2,
-    address,
-    membershipIndex,
-    plainLinks: 'refused',
-    origin: 'unsaid',
-  });
-  expect(overTls(n3)).toEqual({
+test('the node id must match the certificate', () => {
+  expect(validateHello(encodeHello(hello), here, n3)).toEqual({
     kind: 'refused',
     reason: 'certificate',
     detail: 'n3 says that it is n2',
   });
 });
 
-test('a plaintext hello is refused once TLS is required', () => {
-  const bytes = encodeHello(hello, 'plain');
-  const strict: Channel = { kind: 'plain', isAllowed: false };
-
-  expect(validateHello(bytes, here, strict)).toMatchObject({ kind: 'refused', reason: 'no-tls' });
-});
-
-test('a hello of a later version is refused for the version, whatever else it holds', () => {
-  expect(validateHello(pack(['binraft', plainWireVersion + 1, null]), here, plain)).toMatchObject({
+test.each([
+  ['no origin', [...fields, 'refused'], n2],
+  ['an earlier layout', ['binraft', 2, null], n2],
+  ['a later layout', ['binraft', 4, null], n1],
+])('a hello with %s is refused, and the older node is named', (_, values, older) => {
+  expect(validateHello(pack(values), here, n2)).toMatchObject({
     reason: 'wire-version',
+    detail: expect.stringMatching(`^${older} runs a release .* docs/operating/upgrade.md`),
   });
 });
 
 test('a damaged hello or answer is accepted or refused, never a throw (S1)', async () => {
-  const hellos = anyBytes(fc.constant(encodeHello(hello, 'plain')), 100);
+  const hellos = anyBytes(fc.constant(encodeHello(hello)), 100);
   const answers = anyBytes(
-    fc.constant(
-      encodeAnswer({ kind: 'refused', reason: 'malformed', detail: 'a detail' }, 'allowed'),
-    ),
+    fc.constant(encodeAnswer({ kind: 'refused', reason: 'malformed', detail: 'a detail' })),
     100,
   );
   const reach = mustReach({ accepted: 20, refused: 100 });
   await fc.assert(
     fc.property(hellos, answers, (said, answered) => {
-      const { kind } = validateHello(said, here, plain);
+      const { kind } = validateHello(said, here, n2);
       expect(kind).toMatch(/accepted|refused/);
       expect(decodeAnswer(answered).kind).toMatch(/accepted|refused/);
       reach(kind);
@@ -134,7 +116,7 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', asy
 test('no input makes the validation of a hello throw (S1)', async () => {
   await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), (bytes) => {
-      expect(validateHello(bytes, here, plain)).toMatchObject({
+      expect(validateHello(bytes, here, n2)).toMatchObject({
         kind: 'refused',
         reason: 'malformed',
       });
@@ -146,18 +128,6 @@ test('no input makes the validation of a hello throw (S1)', async () => {
 test('answers come back as they were given', () => {
   const refusal = { kind: 'refused', reason: 'cluster-id', detail: 'c2 called c1' } as const;
 
-  expect(decodeAnswer(encodeAnswer(refusal, 'allowed'))).toEqual(refusal);
-  expect(decodeAnswer(encodeAnswer(validated(hello), 'allowed'))).toEqual({
-    kind: 'accepted',
-    wireVersion,
-    plainLinks: 'allowed',
-  });
-});
-
-test('an answer without a version, as from version 0.1.0a, means the oldest protocol', () => {
-  expect(decodeAnswer(pack([true]))).toEqual({
-    kind: 'accepted',
-    wireVersion: plainWireVersion,
-    plainLinks: null,
-  });
+  expect(decodeAnswer(encodeAnswer(refusal))).toEqual(refusal);
+  expect(decodeAnswer(encodeAnswer(validated(hello)))).toEqual({ kind: 'accepted', wireVersion });
 });

@@ -1,70 +1,24 @@
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import { expect, test } from 'vitest';
+import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
+import { pack } from 'msgpackr';
+import { expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
-import {
-  acceptOptions,
-  dialOptions,
-  makeNodeCredentials,
-  type NodeCredentials,
-  nodeOf,
-} from '../../../node/identity/node-credentials.ts';
-import { ruleAfter } from '../../../node/identity/plain-links.ts';
+import { silentLogger } from '../../../base/logger.ts';
+import { linkSecurity, makeNodeCredentials } from '../../../node/identity/node-credentials.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, type NodeId, term } from '../../../raft/core/types.ts';
-import { defaultTransportLimits } from '../../../raft/tcp/limits.ts';
-import type {
-  LinkSecurity,
-  PlainLinkPolicy,
-  PlainLinkRule,
-} from '../../../raft/tcp/link-security.ts';
-import { OutboundStream } from '../../../raft/tcp/outbound-stream.ts';
+import { FrameKind, frameOf } from '../../../raft/tcp/frame-reader.ts';
 import type { TcpTransport } from '../../../raft/tcp/tcp-transport.ts';
-import { encodeFrame, plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
+import { encodeFrame } from '../../../raft/tcp/wire-codec.ts';
 import { introduction, n1, n2, n3 } from '../shell-fakes.ts';
-import { openTransport, type TransportOverrides } from './open-transport.ts';
+import { dialN1, openTransport, securityOf, type TransportOverrides } from './open-transport.ts';
 
 // The Raft port accepts only nodes of the cluster, each under its own id. The tests use transports
 // on loopback with real certificates, and check what n1 receives.
 
 const clock = new SystemClock();
-const cluster = { secret: 'secret', clusterId: 'c1' };
-const certified = new Map(
-  await Promise.all(
-    [n1, n2, n3].map(
-      async (node) => [node, await makeNodeCredentials({ ...cluster, node })] as const,
-    ),
-  ),
-);
-
-class KeptInMemory implements PlainLinkPolicy {
-  rule: PlainLinkRule;
-
-  constructor(rule: PlainLinkRule) {
-    this.rule = rule;
-  }
-
-  receive(other: PlainLinkRule): void {
-    this.rule = ruleAfter(this.rule, other);
-  }
-
-  refuse(): void {
-    this.rule = 'refused';
-  }
-}
-
-function securityOf(
-  credentials: NodeCredentials | undefined,
-  rule: PlainLinkRule = 'refused',
-): LinkSecurity {
-  if (credentials === undefined) throw new Error('a node of this test has credentials');
-  return {
-    dialOptions: (to) => dialOptions(credentials, to),
-    acceptOptions: acceptOptions(() => credentials),
-    nodeOf: (socket) => nodeOf(socket, () => true),
-    plainLinks: new KeptInMemory(rule),
-  };
-}
+const cluster = { secret: 'secret', clusterId: '12345678' };
 
 interface End extends AsyncDisposable {
   readonly transport: TcpTransport;
@@ -73,10 +27,9 @@ interface End extends AsyncDisposable {
 
 async function openEnd(self: NodeId, overrides: Partial<TransportOverrides>): Promise<End> {
   const received: string[] = [];
-  const security = securityOf(certified.get(self));
   const transport = await openTransport(
     self,
-    { security, peers: [], ...overrides },
+    { peers: [], ...overrides },
     {
       onMessage: (from, { kind }) => received.push(`${from} ${kind}`),
       onPeer: () => undefined,
@@ -109,7 +62,6 @@ test('nodes of a cluster exchange messages over TLS', async () => {
   await using one = await openEnd(n1, {});
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
   await until(() => two.transport.peers[0]?.isConnected === true);
-  expect(two.transport.peers[0]?.channel).toBe('tls');
 
   two.transport.send(n1, takeOver);
 
@@ -121,7 +73,8 @@ test.each([
   ['the secret of another cluster', { ...cluster, secret: 'other', node: n2 }],
   ['the id of another cluster', { ...cluster, clusterId: 'c2', node: n2 }],
 ])('a node with %s is refused, and gets the reason', async (_what, other) => {
-  const security = securityOf(await makeNodeCredentials(other));
+  const credentials = await makeNodeCredentials(other);
+  const security = linkSecurity(() => credentials);
   await using one = await openEnd(n1, {});
   await using two = await openEnd(n2, { peers: addressOf(n1, one), security });
 
@@ -135,7 +88,7 @@ test('the certificate of n3 cannot speak for n2', async () => {
   await using one = await openEnd(n1, {});
   await using two = await openEnd(n2, {
     peers: addressOf(n1, one),
-    security: securityOf(certified.get(n3)),
+    security: await securityOf(n3),
   });
 
   await until(() => two.transport.peers[0]?.lastRefusal !== null);
@@ -143,7 +96,7 @@ test('the certificate of n3 cannot speak for n2', async () => {
 });
 
 test('nothing is sent to a node that presents the certificate of another', async () => {
-  await using one = await openEnd(n1, { security: securityOf(certified.get(n3)) });
+  await using one = await openEnd(n1, { security: await securityOf(n3) });
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
 
   await until(() => two.transport.peers[0]?.lastRefusal !== null);
@@ -172,87 +125,79 @@ test('a removed node may only ask about its removal, until it has a newer config
   expect(one.received[1]).toBe('n2 timeout-now');
 });
 
-test('plaintext links work in both directions while they are allowed', async () => {
-  const security = securityOf(certified.get(n1), 'allowed');
-  await using old = await openEnd(n2, { security: null });
-  await using one = await openEnd(n1, { security, peers: addressOf(n2, old) });
-  old.transport.setMembers(
-    addressOf(n1, one).map(({ id, ...address }) => ({ id, address })),
-    logIndex(1),
-  );
+/** Opens n1, whose peer n2 is this server. */
+async function openBeside(old: Server): Promise<End> {
+  await once(old.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void old.close());
+  const { port } = old.address() as AddressInfo;
+  return await openEnd(n1, { peers: [{ id: n2, host: '127.0.0.1', port }] });
+}
+
+/** A node n2 that accepts every hello with this answer. */
+async function accepting(answer: readonly unknown[]): Promise<Server> {
+  return createTlsServer((await securityOf(n2)).acceptOptions, (socket) => {
+    socket.on('error', () => undefined);
+    socket.once('data', () => socket.write(frameOf(FrameKind.answer, pack(answer))));
+  });
+}
+
+const helloWithoutOrigin = ['binraft', 3, 'c1', 'f1', '', n2, n1, '', 0, 0, 'allowed'];
+const tooOld = /^refused: wire-version, n2 runs a release .* docs\/operating\/upgrade.md/;
+
+test('a node that answers without TLS is named, and is never called without TLS', async () => {
+  const firstBytes: unknown[] = [];
+  const old = createServer((socket) => {
+    socket.on('error', () => undefined);
+    socket.once('data', (bytes: Buffer) => {
+      firstBytes.push(bytes[0]);
+      socket.end(frameOf(FrameKind.ending, Buffer.from('malformed frame')));
+    });
+  });
+  await using one = await openBeside(old);
+
+  await until(() => firstBytes.length >= 3);
+  expect(new Set(firstBytes)).toEqual(new Set([0x16]));
+  expect(one.transport.peers[0]?.lastRefusal).toMatch(/no-tls, n2 .* docs\/operating\/upgrade.md/);
+});
+
+test('a hello without TLS gets no answer, and the log says what to do', async () => {
+  const warnings: unknown[] = [];
+  const warn = (event: string, fields?: object): void => void warnings.push({ event, ...fields });
+  await using one = await openEnd(n1, { logger: { ...silentLogger, warn } });
+  const socket = connect(one.transport.port, '127.0.0.1').on('error', () => undefined);
+
+  socket.write(frameOf(FrameKind.hello, pack(helloWithoutOrigin.slice(0, -2))));
+
+  expect(Buffer.concat(await socket.toArray()).includes('binraft')).toBe(false);
+  expect(warnings).toMatchObject([
+    { event: 'link-refused', reason: expect.stringMatching(/without TLS.*upgrade.md/) },
+  ]);
+  expect(one.transport.peers).toEqual([]);
+});
+
+test('a node with an older wire version is named, and gets no message', async () => {
+  await using one = await openBeside(await accepting([true, 3]));
+
+  await until(() => one.transport.peers[0]?.lastRefusal !== null);
+  expect(one.transport.peers[0]?.lastRefusal).toMatch(tooOld);
+  expect(one.transport.peers[0]?.isConnected).toBe(false);
+});
+
+test('a node whose hello has no origin is named, and gets no message until it is upgraded', async () => {
+  await using one = await openBeside(await accepting([true, 4, 'allowed']));
+  const { port } = one.transport;
   await until(() => one.transport.peers[0]?.isConnected === true);
-  expect(one.transport.peers[0]?.channel).toBe('plain');
-  await until(() => old.transport.peers[0]?.isConnected === true);
 
-  one.transport.send(n2, takeOver);
-  old.transport.send(n1, takeOver);
+  const old = connectTls({ host: '127.0.0.1', port, ...(await securityOf(n2)).dialOptions(n1) });
+  old.write(frameOf(FrameKind.hello, pack(helloWithoutOrigin)));
 
-  await until(() => one.received.length > 0 && old.received.length > 0);
-});
+  expect(String(Buffer.concat(await old.toArray()))).toContain('n2 runs a release');
+  await until(() => one.transport.peers[0]?.lastRefusal !== null);
+  expect(one.transport.peers[0]?.lastRefusal).toMatch(tooOld);
+  expect(one.transport.peers[0]?.isConnected).toBe(false);
 
-test('once TLS is required, plaintext links are refused in both directions, with the reason', async () => {
-  await using old = await openEnd(n2, { security: null });
-  await using one = await openEnd(n1, { peers: addressOf(n2, old) });
-  old.transport.setMembers(
-    addressOf(n1, one).map(({ id, ...address }) => ({ id, address })),
-    logIndex(1),
-  );
-
-  for (const { transport } of [old, one]) {
-    await until(() => transport.peers[0]?.lastRefusal !== null);
-    expect(transport.peers[0]?.lastRefusal).toContain('refused: no-tls');
-  }
-  expect([...one.received, ...old.received]).toEqual([]);
-});
-
-test('one request makes all members require TLS, and is refused while one of them has none', async () => {
-  const rules = new Map([n1, n2, n3].map((id) => [id, securityOf(certified.get(id), 'allowed')]));
-  const security = (id: NodeId): LinkSecurity | null => rules.get(id) ?? null;
-  const ruleOf = (id: NodeId): PlainLinkRule | undefined => security(id)?.plainLinks.rule;
-  await using two = await openEnd(n2, { security: security(n2) });
-  const old = await openEnd(n3, { security: null });
-  const { port } = old.transport;
-  await using one = await openEnd(n1, {
-    peers: [...addressOf(n2, two), ...addressOf(n3, old)],
-    security: security(n1),
-  });
-  await until(() => one.transport.peers.every(({ isConnected }) => isConnected));
-
-  expect(await one.transport.requireTls()).toEqual({
-    outcome: 'refused',
-    reason: 'n3 does not use TLS: install this release there, with the same cluster secret',
-  });
-  await old.transport.close();
-  await until(() => one.transport.peers.some(({ isConnected }) => !isConnected));
-  expect(await one.transport.requireTls()).toEqual({
-    outcome: 'refused',
-    reason: 'n3 is not connected',
-  });
-  expect([ruleOf(n1), ruleOf(n2)]).toEqual(['allowed', 'allowed']);
-
-  await using _three = await openEnd(n3, {
-    listen: { host: '127.0.0.1', port },
-    security: security(n3),
-  });
-  await until(() => one.transport.peers.every(({ channel }) => channel === 'tls'));
-  expect(await one.transport.requireTls()).toEqual({ outcome: 'required', reason: 'by 3 nodes' });
-  expect([n1, n2, n3].map(ruleOf)).toEqual(['refused', 'refused', 'refused']);
-});
-
-test('a node that missed the request learns the rule at its next link, and drops plaintext links', async () => {
-  const missed = securityOf(certified.get(n2), 'allowed');
-  await using old = await openEnd(n3, { security: null });
-  await using two = await openEnd(n2, { security: missed, peers: addressOf(n3, old) });
-  await until(() => two.transport.peers[0]?.channel === 'plain');
-
-  await using one = await openEnd(n1, { peers: addressOf(n2, two) });
+  await dialN1(port);
   await until(() => one.transport.peers[0]?.isConnected === true);
-  expect(missed.plainLinks.rule).toBe('refused');
-  two.transport.send(n3, takeOver);
-
-  await until(() => two.transport.peers[0]?.lastRefusal !== null);
-  expect(two.transport.peers[0]?.lastRefusal).toContain('refused: no-tls');
-  expect(old.received).toEqual([]);
 });
 
 test('garbage that begins like TLS, or says nothing, disturbs nobody (S1, S6)', async () => {
@@ -285,55 +230,25 @@ const answers: readonly Message[] = [
   },
 ];
 
-/** Connects as n2 of version 0.4.0, which sends its messages in any order. */
-async function dialUngated({ transport }: End): Promise<OutboundStream> {
-  const stream = new OutboundStream({
-    host: '127.0.0.1',
-    port: transport.port,
-    security: securityOf(certified.get(n2)),
-    hello: {
-      wireVersion: plainWireVersion,
-      clusterId: 'c1',
-      fingerprint: 'f1',
-      initialMembers: '',
-      from: n2,
-      to: n1,
-      address: null,
-      membershipIndex: logIndex(0),
-      plainLinks: 'refused',
-      origin: 'unsaid',
-    },
-    clock,
-    limits: defaultTransportLimits,
-  });
-  await stream.answer;
-  return stream;
-}
-
 test.each(answers)('no connection sends its $kind before an introduction (H27)', async (answer) => {
-  await using two = await openEnd(n2, { security: securityOf(certified.get(n2), 'allowed') });
-  // A receiver without TLS accepts any order, as version 0.4.0 does.
-  for (const overrides of [{ security: null }, {}]) {
-    await using one = await openEnd(n1, overrides);
-    const [address = null] = addressOf(n1, one);
-    two.transport.setMembers([{ id: n1, address }], logIndex(1));
-    await until(() => two.transport.peers[0]?.isConnected === true);
+  await using one = await openEnd(n1, {});
+  await using two = await openEnd(n2, { peers: addressOf(n1, one) });
+  await until(() => two.transport.peers[0]?.isConnected === true);
 
-    for (const message of [answer, question, introduction, answer]) two.transport.send(n1, message);
+  for (const message of [answer, question, introduction, answer]) two.transport.send(n1, message);
 
-    await until(() => one.received.length >= 3);
-    expect(one.received).toEqual(['n2 pre-vote-request', 'n2 introduction', `n2 ${answer.kind}`]);
-  }
+  await until(() => one.received.length >= 3);
+  expect(one.received).toEqual(['n2 pre-vote-request', 'n2 introduction', `n2 ${answer.kind}`]);
 });
 
 test.each(answers)(
   'a connection is ended if its $kind precedes its introduction (H27)',
   async (answer) => {
     await using one = await openEnd(n1, {});
-    (await dialUngated(one)).write(encodeFrame([introduction, answer]));
+    (await dialN1(one.transport.port)).write(encodeFrame([introduction, answer]));
     await until(() => one.received.length === 2);
 
-    const emptied = await dialUngated(one);
+    const emptied = await dialN1(one.transport.port);
     emptied.write(encodeFrame([answer, introduction]));
 
     expect(await emptied.ended).toContain('before it reported its disk');
@@ -343,8 +258,8 @@ test.each(answers)(
 
 test('nothing arrives on an earlier connection once a node has made a new one (H27)', async () => {
   await using one = await openEnd(n1, {});
-  const earlier = await dialUngated(one);
-  const later = await dialUngated(one);
+  const earlier = await dialN1(one.transport.port);
+  const later = await dialN1(one.transport.port);
 
   earlier.write(encodeFrame([introduction, ...answers]));
   await earlier.ended;

@@ -3,7 +3,7 @@ import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
 import { defaultTransportLimits, type TransportLimits } from '../../../raft/tcp/limits.ts';
 import { SendQueue } from '../../../raft/tcp/send-queue.ts';
-import { decodeFrame, plainWireVersion, wireVersion } from '../../../raft/tcp/wire-codec.ts';
+import { decodeFrame } from '../../../raft/tcp/wire-codec.ts';
 import { entries, introduction, settled } from '../shell-fakes.ts';
 
 interface Bench {
@@ -16,7 +16,6 @@ interface Bench {
 function bench(
   limits: Partial<TransportLimits> & {
     readonly hasRoom?: boolean;
-    readonly wireVersion?: number;
   } = {},
 ): Bench {
   const frames: (readonly Message[])[] = [];
@@ -24,8 +23,6 @@ function bench(
   const { hasRoom = true } = limits;
   const queue = new SendQueue({
     limits: { ...defaultTransportLimits, ...limits },
-    wireVersion: limits.wireVersion ?? wireVersion,
-    gate: null,
     write: (pieces) => {
       const frame = decodeFrame(Buffer.concat(pieces));
       frames.push(frame.kind === 'messages' ? frame.messages : []);
@@ -60,18 +57,14 @@ test('the messages of one turn leave as one frame, in order', async () => {
   expect(frames).toEqual([[1, 2, 3, 4, 5].map(small)]);
 });
 
-test('a message that is too new for the peer is not sent', async () => {
-  const toOld = bench({ wireVersion: plainWireVersion });
-  const toNew = bench();
+test('an answer is dropped until the connection has carried an introduction (H27)', async () => {
+  const { queue, frames } = bench();
+  const answer: Message = { kind: 'vote-response', term: term(1), granted: true };
 
-  for (const { queue } of [toOld, toNew]) {
-    queue.push(introduction);
-    queue.push(small(1));
-  }
+  for (const message of [answer, small(1), introduction, answer]) queue.push(message);
   await settled();
 
-  expect(toOld.frames).toEqual([[small(1)]]);
-  expect(toNew.frames).toEqual([[introduction, small(1)]]);
+  expect(frames).toEqual([[small(1), introduction, answer]]);
 });
 
 test('while the socket is full, messages wait, and then leave together', async () => {

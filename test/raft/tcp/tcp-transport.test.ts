@@ -4,13 +4,10 @@ import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, type NodeId, term } from '../../../raft/core/types.ts';
-import { defaultTransportLimits } from '../../../raft/tcp/limits.ts';
-import { OutboundStream } from '../../../raft/tcp/outbound-stream.ts';
 import type { TcpTransport, TcpTransportOptions } from '../../../raft/tcp/tcp-transport.ts';
-import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
 import { lowPort } from '../../support/low-port.ts';
 import { entries, n1, n2, n3 } from '../shell-fakes.ts';
-import { openTransport, type TransportOverrides } from './open-transport.ts';
+import { dialN1, openTransport, type TransportOverrides } from './open-transport.ts';
 
 // Two transports on loopback. Nothing here waits for longer than a condition takes.
 
@@ -47,8 +44,8 @@ async function until(condition: () => boolean): Promise<void> {
   }
 }
 
-function vote(ofTerm: number): Message {
-  return { kind: 'vote-response', term: term(ofTerm), granted: true };
+function takeOver(ofTerm: number): Message {
+  return { kind: 'timeout-now', term: term(ofTerm) };
 }
 
 /** A listener whose peer n2 never answers, and a client that claims to be n2. */
@@ -56,27 +53,6 @@ async function listener(
   limits: TcpTransportOptions['limits'] = {},
 ): Promise<End & AsyncDisposable> {
   return await openEnd(n1, { peers: [{ id: n2, ...at(1) }], limits });
-}
-
-function dialAsN2(port: number): OutboundStream {
-  return new OutboundStream({
-    ...at(port),
-    security: null,
-    hello: {
-      wireVersion: plainWireVersion,
-      clusterId: 'c1',
-      fingerprint: 'f1',
-      initialMembers: '',
-      from: n2,
-      to: n1,
-      address: null,
-      membershipIndex: logIndex(0),
-      plainLinks: 'allowed',
-      origin: 'unsaid',
-    },
-    clock,
-    limits: defaultTransportLimits,
-  });
 }
 
 test('messages arrive in order, thousands of small ones and a large one', async () => {
@@ -93,9 +69,9 @@ test('messages arrive in order, thousands of small ones and a large one', async 
   };
 
   const sent = [
-    ...Array.from({ length: 2000 }, (_, position) => vote(position)),
+    ...Array.from({ length: 2000 }, (_, position) => takeOver(position)),
     large,
-    vote(2000),
+    takeOver(2000),
   ];
   for (const message of sent) two.transport.send(n1, message);
 
@@ -103,9 +79,7 @@ test('messages arrive in order, thousands of small ones and a large one', async 
   expect(one.received.map(({ kind, term: ofTerm }) => `${kind} ${ofTerm}`)).toEqual(
     sent.map(({ kind, term: ofTerm }) => `${kind} ${ofTerm}`),
   );
-  expect(two.transport.peers).toEqual([
-    { id: n1, isConnected: true, channel: 'plain', lastRefusal: null },
-  ]);
+  expect(two.transport.peers).toEqual([{ id: n1, isConnected: true, lastRefusal: null }]);
 });
 
 test.each([
@@ -121,7 +95,7 @@ test.each([
     });
 
     await until(() => two.transport.peers[0]?.lastRefusal !== null);
-    two.transport.send(n1, vote(1));
+    two.transport.send(n1, takeOver(1));
 
     expect(two.transport.peers[0]?.lastRefusal).toContain(`refused: ${reason}`);
     expect(two.states).toEqual([]);
@@ -191,10 +165,10 @@ test('a node replaces its own connection when a peer replaces one that seemed to
   await using two = await openEnd(n2, { peers: [] });
   await using one = await openEnd(n1, { peers: [{ id: n2, ...at(two.transport.port) }] });
   await until(() => one.states.includes('up'));
-  await dialAsN2(one.transport.port).answer;
+  await dialN1(one.transport.port);
   expect(one.states).toEqual(['up']);
 
-  await dialAsN2(one.transport.port).answer;
+  await dialN1(one.transport.port);
 
   await until(() => one.states.join() === 'up,down,up');
 });
@@ -215,7 +189,7 @@ test('a taken port is a clear refusal to start', async () => {
 
 test('a malformed frame is not delivered, and ends the stream (S1)', async () => {
   await using one = await listener();
-  const stream = dialAsN2(one.transport.port);
+  const stream = await dialN1(one.transport.port);
   expect(await stream.answer).toMatchObject({ kind: 'accepted' });
 
   stream.write([Uint8Array.from([0x91, 0xff])]);
@@ -226,10 +200,8 @@ test('a malformed frame is not delivered, and ends the stream (S1)', async () =>
 
 test('a second connection of a peer replaces its first (R3)', async () => {
   await using one = await listener();
-  const older = dialAsN2(one.transport.port);
-  await older.answer;
-  const newer = dialAsN2(one.transport.port);
-  await newer.answer;
+  const older = await dialN1(one.transport.port);
+  const newer = await dialN1(one.transport.port);
 
   expect(await older.ended).toContain('newer stream');
   newer.close('done');
@@ -255,11 +227,11 @@ test('garbage on the port disturbs nobody (S1)', async () => {
   socket.on('error', () => undefined);
   socket.resume();
   socket.write(new Uint8Array(100_000).fill(0x47));
-  await once(socket, 'close');
+  await until(() => socket.closed);
 
-  two.transport.send(n1, vote(3));
+  two.transport.send(n1, takeOver(3));
   await until(() => one.received.length === 1);
-  expect(one.received).toEqual([vote(3)]);
+  expect(one.received).toEqual([takeOver(3)]);
   expect(two.states).toEqual(['up']);
 });
 
@@ -302,12 +274,12 @@ test('a new node responds to an unknown caller at the address in its hello', asy
   leader.transport.setMembers([{ id: n2, address: at(fresh.transport.port) }], logIndex(7));
 
   await until(() => leader.states.includes('up') && fresh.states.includes('up'));
-  leader.transport.send(n2, vote(1));
-  fresh.transport.send(n1, vote(2));
+  leader.transport.send(n2, takeOver(1));
+  fresh.transport.send(n1, takeOver(2));
 
   await until(() => leader.received.length === 1 && fresh.received.length === 1);
-  expect(fresh.received).toEqual([vote(1)]);
-  expect(leader.received).toEqual([vote(2)]);
+  expect(fresh.received).toEqual([takeOver(1)]);
+  expect(leader.received).toEqual([takeOver(2)]);
 });
 
 test('links follow the members: a new one is dialled, one that moved too, one that left is not dialled again', async () => {
@@ -325,7 +297,7 @@ test('links follow the members: a new one is dialled, one that moved too, one th
 
   // An open link stays, so that the peer can learn of its removal.
   one.transport.setMembers([], logIndex(4));
-  one.transport.send(n2, vote(5));
+  one.transport.send(n2, takeOver(5));
   await until(() => two.received.length === 1);
   await two.transport.close();
   await until(() => one.transport.peers.length === 0);
@@ -338,7 +310,7 @@ test('a member is dialled where the settings say, whatever address the log has o
 
   one.transport.setMembers([{ id: n2, address: at(1) }], logIndex(3));
 
-  one.transport.send(n2, vote(5));
+  one.transport.send(n2, takeOver(5));
   await until(() => two.received.length === 1);
   expect(one.states).toEqual(['up']);
 });
@@ -364,28 +336,7 @@ test('links to non-members are limited in number and in connection attempts', as
   const silent = createServer((socket) => dialled.push(socket.on('error', () => undefined)));
   await once(silent.listen(0, '127.0.0.1'), 'listening');
   const { port } = silent.address() as AddressInfo;
-  const callFrom = async (from: NodeId): Promise<OutboundStream> => {
-    const stream = new OutboundStream({
-      ...at(one.transport.port),
-      security: null,
-      hello: {
-        wireVersion: plainWireVersion,
-        clusterId: 'c1',
-        fingerprint: 'f1',
-        initialMembers: '',
-        from,
-        to: n1,
-        address: at(port),
-        membershipIndex: logIndex(0),
-        plainLinks: 'allowed',
-        origin: 'unsaid',
-      },
-      clock,
-      limits: defaultTransportLimits,
-    });
-    await stream.answer;
-    return stream;
-  };
+  const callFrom = (from: NodeId) => dialN1(one.transport.port, { from, address: at(port) });
   const first = await callFrom(n2);
   expect(one.transport.peers.map(({ id }) => id)).toEqual([n2]);
   const second = await callFrom(n3);

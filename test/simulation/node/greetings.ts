@@ -1,20 +1,19 @@
 import { logIndex, type NodeId, nodeId } from '../../../raft/core/types.ts';
-import { originText } from '../../../raft/origin/log-origin.ts';
-import type { AnnouncedOrigin, MessageFilter } from '../../../raft/origin/origin-guard.ts';
+import { type LogOrigin, originText } from '../../../raft/origin/log-origin.ts';
+import type { MessageFilter } from '../../../raft/origin/origin-guard.ts';
 import {
   type Cluster,
   encodeHello,
   type HelloVerdict,
   validateHello,
 } from '../../../raft/tcp/handshake.ts';
-import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
 
 /** One node's part in the handshake. */
 export interface Greeter {
   readonly cluster: () => Cluster;
-  readonly origin: () => AnnouncedOrigin;
+  readonly origin: () => LogOrigin | null;
   /** See `OriginGuard.admit`. */
-  readonly admit: (from: NodeId, origin: AnnouncedOrigin) => MessageFilter | null;
+  readonly admit: (from: NodeId, origin: LogOrigin | null) => MessageFilter | null;
 }
 
 /** The filter for the messages of an accepted connection, or why it is refused. */
@@ -41,21 +40,17 @@ export class Greetings {
     if (caller === undefined || called === undefined) return 'refused';
     const origin = caller.origin();
     const hello = {
-      wireVersion: plainWireVersion,
       ...caller.cluster(),
       from,
       to,
       address: null,
       membershipIndex: logIndex(0),
-      plainLinks: 'refused' as const,
       origin,
     };
     const here = { ...called.cluster(), self: nodeId(host) };
-    const said = origin === 'unsaid' ? origin : originText(origin);
+    const said = originText(origin);
     const key = [from, to, host, hello.initialMembers, here.initialMembers, said].join(' ');
-    const verdict =
-      this.#verdicts.get(key) ??
-      validateHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller: from });
+    const verdict = this.#verdicts.get(key) ?? validateHello(encodeHello(hello), here, from);
     this.#verdicts.set(key, verdict);
     if (verdict.kind === 'refused') return 'refused';
     return called.admit(from, verdict.origin) ?? 'other-history';

@@ -91,6 +91,11 @@ class SimWorkers implements Workers {
           whenRead: (callback) => void after(this.#process.clock, 0, callback),
           createForecast: () => this.#coin,
         },
+        {
+          dial: (address) => this.#connect(address),
+          dialForProbes: ({ host }) =>
+            ByteSocket.connecting(this.#process, this.#wires.probes, `${host}/sidecar`),
+        },
       );
       this.#tables.push(table);
       this.#stops.push(this.#process.clock.every(sweepMs, () => table.sweep()));
@@ -114,7 +119,8 @@ class SimWorkers implements Workers {
 
   post(worker: number, message: ToWorker): void {
     this.#travel(`to ${worker}`, () => {
-      if (message.kind !== 'close') this.#tables[worker]?.receive(message);
+      if (message.kind !== 'close' && message.kind !== 'certificates')
+        this.#tables[worker]?.receive(message);
     });
   }
 
@@ -145,11 +151,11 @@ class SimWorkers implements Workers {
     simulation.at(arrivesUs, () => this.#process.enter(arrive));
   }
 
-  #connect({ host, port, isForProbes }: ServerAddress): ByteSocket {
+  #connect({ host, port }: ServerAddress): ByteSocket {
     const isLocal = port === portNumbers.mysql;
     const to = isLocal ? `${this.#process.host.name}/mysqld` : `${host}/sidecar`;
     const name = portNames.find((candidate) => portNumbers[candidate] === port);
     const wire = isLocal || name === undefined ? this.#wires.mysql : this.#wires.ports[name];
-    return ByteSocket.connecting(this.#process, isForProbes ? this.#wires.probes : wire, to);
+    return ByteSocket.connecting(this.#process, wire, to);
   }
 }

@@ -13,10 +13,10 @@ import type { Member } from '../../../raft/core/membership.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import { RaftNode } from '../../../raft/index.ts';
 import type { OriginRecord } from '../../../raft/origin/origin-file.ts';
+import { unusedCredentials } from '../../support/node-credentials.ts';
 import type { RaftChecker } from '../checkers/raft-checker.ts';
 import type { Datagrams } from '../kernel/datagrams.ts';
 import type { Network } from '../kernel/network.ts';
-import { happens } from '../kernel/random-streams.ts';
 import type { SimLogDisk } from '../kernel/sim-log-disk.ts';
 import { SimLogStore } from '../kernel/sim-log-store.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
@@ -133,6 +133,7 @@ export function simWorld(options: SimWorldOptions): World {
     readAccount: ({ user }) => ({ user, password: 'secret' }),
     readDeclaration: () => ({ clusterId: 'simulated', members: options.declaration?.read() ?? [] }),
     keepMembers: (_, { members }) => options.declaration?.keep(members),
+    nodeCredentials: () => Promise.resolve(unusedCredentials),
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
     freeBytes: () => Promise.resolve(settings.hasSmallWitness ? 0 : Number.MAX_SAFE_INTEGER),
@@ -229,14 +230,12 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
     }) => {
       const hosts = new Map(peers.map(({ id, host }) => [id, host]));
       const hostOf = (peer: NodeId): string => hosts.get(peer) ?? peer;
-      // Some processes greet as version 0.5.0 does.
-      const isOld = happens(process.simulation.random(`hellos ${self}`), 200);
       wires.greetings.listen(process.host.name, {
         cluster: () => {
           const isInitial = transport.membershipIndex === 0 && initialMembers.length > 0;
           return { clusterId, fingerprint, initialMembers: isInitial ? listed : '' };
         },
-        origin: () => (isOld || origins === undefined ? 'unsaid' : origins.origin),
+        origin: () => origins?.origin ?? null,
         admit: (from, origin) => transport.admit(from, origin),
       });
       process.onDeath(() => wires.greetings.hangUp(process.host.name));

@@ -200,8 +200,6 @@ export class StatusPort implements NodeAdmin {
         );
       case 'replay':
         return operations.replay(request.decision, request);
-      case 'require-tls':
-        return operations.requireTls(request);
       case 'restart':
         return operations.restart(request.node);
       case 'take-snapshot':

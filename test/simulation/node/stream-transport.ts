@@ -2,11 +2,8 @@ import { after } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import type { LogIndex, NodeId } from '../../../raft/core/types.ts';
-import type {
-  AnnouncedOrigin,
-  MessageFilter,
-  OriginGuard,
-} from '../../../raft/origin/origin-guard.ts';
+import type { LogOrigin } from '../../../raft/origin/log-origin.ts';
+import type { MessageFilter, OriginGuard } from '../../../raft/origin/origin-guard.ts';
 import { IntroductionGate } from '../../../raft/tcp/introduction-gate.ts';
 import { defaultTransportLimits } from '../../../raft/tcp/limits.ts';
 import type { Transport, TransportEvents, TransportMember } from '../../../raft/transport.ts';
@@ -24,7 +21,7 @@ interface Stream {
   readonly from: NodeId;
   readonly receiver: SimProcess;
   readonly openedUs: number;
-  /** One end may have no gate, as in version 0.4.0. */
+  /** One end may have no gate, because each gate must be enough by itself. */
   readonly senderGate: IntroductionGate | null;
   readonly receiverGate: IntroductionGate | null;
   readonly filter: MessageFilter;
@@ -108,7 +105,7 @@ export class StreamTransport implements Transport {
   }
 
   /** Takes the hello of a peer. */
-  admit(from: NodeId, origin: AnnouncedOrigin): MessageFilter | null {
+  admit(from: NodeId, origin: LogOrigin | null): MessageFilter | null {
     const { origins } = this.#options;
     if (origins === undefined) return () => 'deliver';
     const hangUps = this.#hangUps;

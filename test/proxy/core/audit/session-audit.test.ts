@@ -56,7 +56,7 @@ test('a command that is sent again after a switchover is recorded once', () => {
   const session = SessionUnderTest.loggedIn(tracked, options);
   session.client(query('DROP TABLE t'));
   session.step({ kind: 'left' });
-  session.step({ kind: 'arrived', statementIds: [] });
+  session.step({ kind: 'arrived', statementIds: [], backwardPrograms: [], hadWarnings: true });
   session.server(new Response(tracked).ok().bytes);
   expect(records()).toEqual([login, ['DROP TABLE t', 'ok', undefined]]);
 });

@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest';
 import { ByteWriter, concatBytes, latin1 } from '../../../../base/bytes.ts';
-import {
-  Capability,
-  CommandCode,
-  ServerStatus,
-} from '../../../../mysql-bridge/formats/protocol/constants.ts';
+import { Capability, CommandCode } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import { anyProgram } from '../../../../mysql-bridge/formats/protocol/holdings.ts';
 import { SessionUnderTest } from '../session-under-test.ts';
 import { command, modern, query, Response } from '../wire.ts';
@@ -37,7 +33,7 @@ function exchange(session: SessionUnderTest, asked: Uint8Array, answer: Uint8Arr
 function move(session: SessionUnderTest, statementIds: readonly number[] = []): void {
   session.forget();
   session.step({ kind: 'left' });
-  session.step({ kind: 'arrived', statementIds });
+  session.step({ kind: 'arrived', statementIds, backwardPrograms: [], hadWarnings: true });
 }
 
 function withStatement(): SessionUnderTest {
@@ -120,7 +116,7 @@ test.each([
   [anyProgram, query('SELECT 1')],
 ])('a first statement that may run the program "%s" is not executed', (name, asked) => {
   const session = SessionUnderTest.loggedIn();
-  session.step({ kind: 'arrived', statementIds: [], backwardPrograms: [name] });
+  session.step({ kind: 'arrived', statementIds: [], backwardPrograms: [name], hadWarnings: true });
   session.client(asked);
   expect(session.error?.code).toBe('PROXY_NOT_EXECUTED');
 });
@@ -141,7 +137,7 @@ test.each([
 ])('"%s" after moves that have lost warnings (%j) gets %s', (sql, losses, code) => {
   const session = SessionUnderTest.loggedIn();
   for (const hadWarnings of losses)
-    session.step({ kind: 'arrived', statementIds: [], hadWarnings });
+    session.step({ kind: 'arrived', statementIds: [], backwardPrograms: [], hadWarnings });
   session.client(query(sql));
   expect(session.error?.code).toBe(code);
 });
@@ -157,16 +153,6 @@ test.each([
   const session = SessionUnderTest.loggedIn();
   exchange(session, query(sql));
   expect(session.machine.record.mayHaveNamedObjects).toBe(expected);
-});
-
-test('SET TRANSACTION counts as pending until its transaction begins', () => {
-  const session = SessionUnderTest.loggedIn(modern);
-  const set = query('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
-  exchange(session, set);
-  expect(session.machine.record.mayHaveSetTransaction).toBe(true);
-  const open = ServerStatus.autocommit | ServerStatus.inTransaction;
-  exchange(session, query('BEGIN'), new Response(modern).ok(open).bytes);
-  expect(session.machine.record.mayHaveSetTransaction).toBe(false);
 });
 
 test.each([
