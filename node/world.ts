@@ -70,8 +70,6 @@ export type NodeLogStore = LogStore & {
   readonly disk: Disk;
   readonly repairer: LogRepairer | undefined;
   bytesAfter(index: number): Promise<number>;
-  /** Absent in the simulation, whose log has no files. */
-  startSegments?(): void;
   close(): Promise<void>;
 };
 export type NodeTransport = Transport &

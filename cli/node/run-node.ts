@@ -245,7 +245,7 @@ async function runOnce(options: RunNodeOptions, context: ProcessContext): Promis
 
 async function claimDirectory(config: NodeConfig, logger: Logger): Promise<void> {
   const { dataDirectory, clusterId, node } = config;
-  const identity = { formatVersion: 1, clusterId, node };
+  const identity = { clusterId, node };
   const mustDiscard = isDiscardUnfinished(dataDirectory);
   const lacksSpace = isClaimed(dataDirectory) && !hasSpaceToStart(dataDirectory);
   if (mustDiscard || lacksSpace) {

@@ -83,9 +83,9 @@ export function withFirstSizes(settings: HostSettings, sizes: NodeSizes): HostSe
 
 /**
  * Sizes a joining host for itself. A size that differs from what `init` chooses on the inviting
- * host was set on purpose, and stays. So does a field that is absent, because version 0.2.0 and
- * earlier reject `redoLogMiB`. A redo log that `init` may have computed, with another memory or
- * disk than that host has now, is limited by this host's disk. Pure.
+ * host was set on purpose, and stays. So does a field that is absent. A redo log that `init` may
+ * have computed, with another memory or disk than that host has now, is limited by this host's
+ * disk. Pure.
  */
 export function resizedSettings(
   settings: HostSettings,

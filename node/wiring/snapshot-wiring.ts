@@ -164,7 +164,6 @@ export class NodeSnapshots {
       },
       donors: peers.donors,
       replicas: () => source.takeReaders?.() ?? [],
-      isFirstReleaseLetIn: () => false,
     });
   }
 }

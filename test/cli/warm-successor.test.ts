@@ -17,7 +17,7 @@ import { testAccess } from '../support/node-credentials.ts';
 // Commands at the real admin ports of three nodes that the test plays. n2 never gets warm.
 
 const host = '127.0.0.1';
-const cold = { percent: 10, isWarm: false, heldBackBy: null };
+const cold = { percent: 10, measuredPercent: 100, isWarm: false, heldBackBy: null };
 
 /** The nodes change to `faults` once n2 is being warmed. Returns what the nodes are asked to do. */
 async function clusterThatGets(...faults: readonly NodeChange[]) {

@@ -43,7 +43,6 @@ export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNo
     nodeId: self,
     logger: silentLogger,
   });
-  store.startSegments();
   const voters = Object.keys(ports).map(nodeId);
   const credentials = await testCredentials(self);
   const transport = new TcpTransport({

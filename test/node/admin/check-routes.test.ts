@@ -77,12 +77,16 @@ test('a comparison request returns its result, or an error of the same kind', as
     compare: ({ name }) =>
       Promise.resolve(
         name === 'begin'
-          ? { answer: { role: 'replica' } }
+          ? { answer: { role: 'replica', method: 2, revision: 6 } }
           : { fault: { kind: 'never', message: 'no such type' } },
       ),
   });
   const peer = peerAt(port);
-  expect(await peer.ask('begin', { isBackground: false })).toEqual({ role: 'replica' });
+  expect(await peer.ask('begin', { isBackground: false, method: 2, isPolling: true })).toEqual({
+    role: 'replica',
+    method: 2,
+    revision: 6,
+  });
   await expect(peer.ask('hold', {})).rejects.toMatchObject({
     kind: 'never',
     message: 'no such type',
@@ -99,7 +103,7 @@ test('the error names a node that does not take the request, or is unreachable',
     kind: 'unreachable',
     message: expect.stringContaining('n2 does not answer'),
   });
-  await expect(printed(witness)).rejects.toThrow('runs an older version');
+  await expect(printed(witness)).rejects.toThrow('runs no MySQL, so it cannot compare');
 });
 
 test('comparison requests need the certificate of a member', async () => {
