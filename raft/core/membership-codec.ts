@@ -12,8 +12,8 @@ import {
 import { isNodeId, nodeId } from './types.ts';
 
 /**
- * The first byte of every membership record. Format 2 has disk ids. Version 0.1.0a reads only
- * format 1, so a record without disk ids is still written in that.
+ * The first byte of every membership record. Format 2 has disk ids. A record without them, as
+ * in the logs of version 0.1.0a, has format 1.
  */
 const codecVersions = { plain: 1, withDisks: 2 } as const;
 
@@ -56,11 +56,6 @@ export function encodeMembership({ incoming, outgoing }: Membership): Uint8Array
     }
   }
   return writer.finish();
-}
-
-/** Whether the record has disk ids. Version 0.1.0a cannot read such a record. */
-export function isWithDisks(bytes: Uint8Array): boolean {
-  return bytes[0] === codecVersions.withDisks;
 }
 
 /** A record is malformed unless it is the exact encoding of a valid configuration. */

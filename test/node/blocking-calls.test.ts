@@ -38,7 +38,6 @@ const allowed = {
     'node/directory/discard-data.ts',
     'node/directory/flag-file.ts',
     'node/directory/predecessor-file.ts',
-    'node/identity/plain-links.ts',
     'node/identity/tls-identity.ts',
     'node/system-world.ts',
     'node/version.ts',
