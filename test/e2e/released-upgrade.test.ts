@@ -20,7 +20,7 @@ const basePort = basePortOf('released-upgrade');
 let cluster: RolledCluster;
 
 afterEach(() => {
-  expect(cluster.tap.plain).toEqual([]);
+  expect([...cluster.tap.plain]).toEqual([]);
 });
 
 describe('three servers and two witnesses that the last release has created', () => {

@@ -133,10 +133,9 @@ export class RolledCluster implements AsyncDisposable {
         const { incoming, outgoing } = raft.membership;
         const areVoting = outgoing.length === 0 && incoming.every(({ kind }) => kind !== 'learner');
         const isServing = !this.servers.includes(node) || mysql.health === 'ok';
-        if (raft.leaderId !== primary || !areVoting || !isServing)
-          throw new Error(
-            `${node} follows ${raft.leaderId}, and is ${mysql.role}: ${mysql.reason}`,
-          );
+        if (raft.leaderId !== primary) throw new Error(`${node} follows ${raft.leaderId}`);
+        if (!areVoting) throw new Error(`not all members vote at ${node}`);
+        if (!isServing) throw new Error(`${node} is ${mysql.health}: ${mysql.complaints.join()}`);
       }
       return statuses;
     }, 'all nodes are healthy');

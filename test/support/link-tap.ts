@@ -6,13 +6,15 @@ export const tappedHost = '127.0.0.2';
 
 /** The start of a TLS record with a handshake message. */
 const tlsHandshake = Buffer.from([0x16, 0x03]);
+/** All that `forwarding-watch.ts` sends, to find out whether a port can be reached. */
+const probe = Buffer.of(0);
 
 /** Relays the connections to some ports, and looks at the first bytes from each of their ends. */
 export class LinkTap implements Disposable {
   /** The ports to which a connection has begun with TLS. */
   readonly secured: Set<string> = new Set();
   /** The port and the first bytes of each connection that has begun otherwise. */
-  readonly plain: string[] = [];
+  readonly plain: Set<string> = new Set();
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
 
@@ -35,9 +37,14 @@ export class LinkTap implements Disposable {
     this.#sockets.add(from);
     from.once('close', () => this.#sockets.delete(from));
     from.on('error', () => to.destroy());
-    from.once('data', (bytes: Buffer) => {
+    const judge = (bytes: Buffer): void => {
       if (bytes.subarray(0, tlsHandshake.length).equals(tlsHandshake)) this.secured.add(name);
-      else this.plain.push(`${name}: ${JSON.stringify(bytes.toString('latin1', 0, 80))}`);
+      else this.plain.add(`${name}: ${JSON.stringify(bytes.toString('latin1', 0, 80))}`);
+    };
+    from.once('data', (bytes: Buffer) => {
+      if (bytes.equals(probe))
+        from.once('data', (more: Buffer) => judge(Buffer.concat([bytes, more])));
+      else judge(bytes);
     });
     from.pipe(to);
   }
