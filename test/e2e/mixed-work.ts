@@ -96,7 +96,7 @@ export async function expectAccountRepaired(cluster: RolledCluster, leader: stri
 
 /** Gives the administrator another password, by the file that all nodes share. */
 export async function expectPasswordChanged(cluster: RolledCluster, password: string) {
-  const former = readFileSync(passwordFile(cluster), 'utf8').trim();
+  const former = passwordOf(cluster);
 
   writeFileSync(passwordFile(cluster), `${password}\n`);
 
@@ -106,7 +106,12 @@ export async function expectPasswordChanged(cluster: RolledCluster, password: st
   }
 }
 
-export async function logIn(cluster: RolledCluster, id: string, password: string): Promise<true> {
+/** The administrator logs in, by default with the password of the file. */
+export async function logIn(
+  cluster: RolledCluster,
+  id: string,
+  password: string = passwordOf(cluster),
+): Promise<true> {
   const port = cluster.nodes.ports(id).readWrite;
   const login = { host: '127.0.0.1', port, user: 'administrator', password };
   await (await createConnection(login)).end();
@@ -145,6 +150,10 @@ export async function expectForwarded({ nodes }: RolledCluster, id: string): Pro
     const [rows] = await session.query('SELECT @@super_read_only AS isReplica');
     expect(rows).toEqual([{ isReplica }]);
   }
+}
+
+function passwordOf(cluster: RolledCluster): string {
+  return readFileSync(passwordFile(cluster), 'utf8').trim();
 }
 
 function passwordFile({ nodes }: RolledCluster): string {

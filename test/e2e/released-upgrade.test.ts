@@ -107,7 +107,7 @@ describe('three servers and two witnesses that the last release has created', ()
   test('all nodes go back, also those that this version has rebuilt', async () => {
     await expectWayBack();
 
-    await logIn(cluster, 'n1', 'set by n2');
+    await logIn(cluster, 'n1');
   });
 
   test('the tap has seen every kind of link', () => {

@@ -49,6 +49,8 @@ export class RolledCluster implements AsyncDisposable {
   async create(version: RolledVersion): Promise<void> {
     for (const id of this.ids)
       for (const port of linkPorts) await this.tap.add(`${id} ${port}`, this.nodes.ports(id)[port]);
+    // This fills the compile cache, which the nodes would otherwise all do at once.
+    await this.released.run(['--help']);
     for (const id of this.ids) this.#start(id, version);
     await this.healthy();
     await this.run('CREATE DATABASE shop');

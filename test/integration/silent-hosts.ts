@@ -14,6 +14,7 @@ import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.
 import { nodeId } from '../../raft/core/types.ts';
 import { dropPackets } from '../support/firewall.ts';
 import { lowPort } from '../support/low-port.ts';
+import { testAccess } from '../support/node-credentials.ts';
 import { serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
 // Runs in an isolated network. Drops the packets of connections without heartbeats, all at once,
@@ -85,7 +86,7 @@ async function lostStream(): Promise<string> {
       );
       response.once('close', closed.resolve);
     },
-    null,
+    (await testAccess('n1')).tls,
     new PendingLogins(clock, { deadlineMs: 3_600_000 }),
   );
   await listener.open({ host, port });

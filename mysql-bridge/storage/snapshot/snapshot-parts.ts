@@ -78,7 +78,6 @@ export interface SnapshotParts extends CheckReporting {
   readonly donors: Donors;
   /** Replicas outside of the cluster that read this node's log now. */
   readonly replicas: () => readonly Omit<ReaderPosition, 'seenAt'>[];
-  readonly isFirstReleaseLetIn?: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
