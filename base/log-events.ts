@@ -21,8 +21,6 @@ export const logEvents = {
     'condemn-failed':
       'The node could not record on disk that its MySQL must be rebuilt. Check the disk.',
     'frame-refused': 'A peer sent a malformed Raft message, and the connection was closed.',
-    'links-not-kept':
-      'The node could not record on disk whether links without TLS are allowed. The rule still applies until the node restarts.',
     'log-damaged':
       'The Raft log of this declared member is damaged. The node discards its data once the others have a primary and a healthy majority.',
     'log-lines-dropped':
@@ -190,7 +188,6 @@ export const logEvents = {
       'After disaster recovery, the old node `peer` came back and was shut down permanently.',
     'operator-request-failed':
       'The request in `what` was refused or aborted, or its `outcome` is unknown. `reason` says why.',
-    'order-refused': "This node refused a peer's request to require TLS between nodes.",
     'origin-not-kept':
       'The node could not read or write `origin.json`, which records the cluster that its log belongs to. An empty node joins no cluster until it can write that file.',
     'own-accounts-lost':
@@ -320,7 +317,6 @@ export const logEvents = {
     'gtids-restored':
       'After a crash, the node added `gtids` to `gtid_executed` again. MySQL had run these statements, but stores no GTID for a statement that changes nothing.',
     'ledger-reading': 'The node is reading a long part of the Raft log, and has reached `index`.',
-    'links-without-tls': 'The node recorded whether it accepts links without TLS from other nodes.',
     'log-compacted':
       'The node removed the Raft log up to index `upTo`. `heldBy` says what needs the rest.',
     'log-store-checked': 'The background verification of the Raft log has finished its first pass.',
