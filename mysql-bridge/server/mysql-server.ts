@@ -36,7 +36,7 @@ export interface InternalAccount {
 /** Why no mysqld may run on the data directory, and when that was found. */
 export interface RebuildMark extends RebuildCause {
   readonly atMs: number;
-  /** The server last served as the primary. Version 0.3.0 does not record it. */
+  /** The server last served as the primary. A mark of version 0.3.0 lacks this. */
   readonly wasPrimary?: boolean;
   /** The transactions of the log that the data holds, once `binraft repair --keep` knows them. */
   readonly heldGtids?: string;

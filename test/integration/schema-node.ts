@@ -9,6 +9,7 @@ import {
 } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import type { CompareSession } from '../../mysql-bridge/consistency/compare/compare-session.ts';
 import { InstantClock } from '../mysql-bridge/consistency/compare/fake-nodes.ts';
+import { digestsOf } from '../support/definition-digests.ts';
 
 /**
  * A node whose data is the table `t` in the schema of its name, so that one real server can stand
@@ -46,7 +47,7 @@ export class SchemaNode implements ComparedNode {
         await session.openView();
         return { gtids: '', index: 1 };
       case 'objects':
-        return { objects: [{ kind: 'table', schema: 'shop', name: 't', digest: 'same' }] };
+        return { objects: [{ kind: 'table', schema: 'shop', name: 't', ...digestsOf('same') }] };
       case 'changed':
         return { objects: [] };
       case 'nextKey':

@@ -327,8 +327,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   /**
    * Applies the sync settings of a role, and the others in `role-settings.ts`. No server needs to
-   * sync at commit, because it reapplies from the Raft log what a crash loses. A primary still
-   * syncs while version 0.1.0 could start on its data.
+   * sync at commit, because it reapplies from the Raft log what a crash loses.
    */
   async setFlush(role: 'primary' | 'replica'): Promise<void> {
     const chosen = chosenOptions(this.#options.extraOptions ?? {});

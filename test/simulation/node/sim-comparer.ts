@@ -13,6 +13,7 @@ import { hasPrimaryData } from '../../../mysql-bridge/consistency/repair/core/pr
 import { keptNodes } from '../../../mysql-bridge/consistency/verify/verified-state.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { AdminServerOptions } from '../../../node/admin/admin-server.ts';
+import { digestsOf } from '../../support/definition-digests.ts';
 import { tables } from '../clients/workloads.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { simSchema } from '../mysql/sql-text.ts';
@@ -79,7 +80,7 @@ export async function compareReply(
         .filter(({ name }) => isWanted(request.with.wanted, { schema: simSchema, name }))
         .map(({ name, comment }) => {
           const digest = `${comment} ${mysqld.flaws.diverged.includes(name)}`;
-          return { kind: 'table', schema: simSchema, name, digest } as const;
+          return { kind: 'table', schema: simSchema, name, ...digestsOf(digest) } as const;
         });
       return { answer: { objects } };
     }

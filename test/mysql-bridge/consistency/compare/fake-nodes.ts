@@ -15,6 +15,7 @@ import {
   type CompareFaultKind,
 } from '../../../../mysql-bridge/consistency/repair/compare-error.ts';
 import type { Key } from '../../../../mysql-bridge/formats/sql/table-sql.ts';
+import { digestsOf } from '../../../support/definition-digests.ts';
 
 /** A node whose tables in `shop` all have the same rows, with a number for their key. */
 export class FakeNode implements ComparedNode {
@@ -154,11 +155,6 @@ export class FakeNode implements ComparedNode {
       .filter(([key]) => key > low && key <= high)
       .sort(([left], [right]) => left - right);
   }
-}
-
-function digestsOf(text: string): Pick<ObjectDigest, 'digest' | 'canonical'> {
-  const canonical = { text, outline: text, unprintable: '', mysqlVersion: '9.7.4' };
-  return { digest: text, canonical };
 }
 
 /**
