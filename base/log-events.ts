@@ -323,6 +323,10 @@ export const logEvents = {
     'log-store-migrating':
       'The node copies a Raft log that version 0.2.0 or earlier began, and starts afterwards. The `step` is `check`, `copy` or `delete`, and `percent` of it is done.',
     'log-store-migrated': 'The node has copied about this many `bytes` of its Raft log into the current format.',
+    'log-store-migrating':
+      'The node copies a Raft log that version 0.2.0 or earlier began, and starts afterwards. The `step` is `check`, `copy` or `delete`, and `percent` of it is done.',
+    'log-store-migrated':
+      'The node has copied about this many `bytes` of its Raft log into the current format.',
     'log-store-opened': 'The node opened its Raft log.',
     'bootstrap-accepted':
       '`binraft bootstrap` has asked this node to create a cluster of `members`, empty or from `backup`.',
