@@ -8,7 +8,7 @@ import { SegmentFiles } from '../segments/segment-files.ts';
 import { readSpans } from '../segments/segment-log.ts';
 import type { Recovered } from '../segments/segment-recovery.ts';
 import { replayJournal } from './journal.ts';
-import { entryKey } from './level-keys.ts';
+import { entryKey, termRunKeysEnd } from './level-keys.ts';
 import { readLevelRecords } from './level-records.ts';
 import { readLevelLog, readLevelState } from './level-state.ts';
 
@@ -52,7 +52,8 @@ export async function findLog(files: LockedFiles): Promise<FoundLog> {
 /** About how many bytes the entries of the log take, without those in LevelDB's write buffer. */
 export async function bytesOfLog(engine: Engine, log: FoundLog): Promise<number> {
   const { firstIndex } = log.state;
-  const inLevel = await bytesBetween(engine, entryKey(firstIndex), entryKey(log.segmentsFrom));
+  // With a closer end, LevelDB would leave out the last block of each table.
+  const inLevel = await bytesBetween(engine, entryKey(firstIndex), termRunKeysEnd);
   return inLevel + (log.recovered?.contents.index.bytesFrom(firstIndex) ?? 0);
 }
 

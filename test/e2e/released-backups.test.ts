@@ -31,19 +31,25 @@ describe.each(withBackups)('release $version', (release) => {
     return scratch[Symbol.dispose];
   });
 
-  test.each(['plain', 'encrypted'])('the %s backup verifies and restores', async (name) => {
-    const key = name === 'plain' ? [] : ['--key-file', join(directory, 'backup.key')];
-    const backup = [join(directory, name), ...key];
+  const backupOf = (name: string): readonly string[] => [
+    join(directory, name),
+    ...(name === 'plain' ? [] : ['--key-file', join(directory, 'backup.key')]),
+  ];
 
-    const { output } = await runCommand(['backup', 'verify', ...backup]);
+  test.each(['plain', 'encrypted'])('the %s backup verifies', async (name) => {
+    const { output } = await runCommand(['backup', 'verify', ...backupOf(name)]);
+
     expect(output).toMatch(fullArchives === null ? lacksOnlySnapshot : /The backup is whole/);
-    await expectRestore(backup);
   });
 
-  test('a backup that has lost its index restores', async () => {
+  test('the encrypted backup restores', async () => {
+    await expectRestore(backupOf('encrypted'));
+  });
+
+  test('the plain backup restores, even without its index', async () => {
     rmSync(join(directory, 'plain', 'archive.json'));
 
-    await expectRestore([join(directory, 'plain')]);
+    await expectRestore(backupOf('plain'));
   });
 
   async function expectRestore(backup: readonly string[]): Promise<void> {

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { giveEmptyServers } from '../support/prepare-servers.ts';
 import { figuresOf, fullArchives, provideData, releases } from '../support/released-data.ts';
 import { runCommand } from '../support/run-command.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -18,6 +19,8 @@ describe.each(releases)('release $version', (release) => {
     using directory = temporaryDirectory();
     const target = { directory: directory.path, basePort };
     await provideData(release, kind, target);
+    // This saves the seconds in which each node would initialise its empty server.
+    if (fullArchives === null) await giveEmptyServers(directory.path, ['n1', 'n2', 'n3']);
 
     await using cluster = await BinraftCluster.start({
       ...target,

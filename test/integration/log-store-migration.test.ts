@@ -68,7 +68,6 @@ test.each(crashed)(
       expect((await readdir(join(options.directory, 'segments'))).length, label).toBeLessThan(6);
     }
 
-    process.stdout.write(`${steps.length} ${[...new Set(steps)].join('\n')}\n`);
     // The recorder has seen the writes of both Node.js and LevelDB.
     for (const seen of [/write\+sync segments/, /write level\/\d+\.log/, /remove level\/\d+\.ldb/])
       expect(steps).toContainEqual(expect.stringMatching(seen));

@@ -4,12 +4,13 @@ import { replaceFileSync } from '../../base/durable-files.ts';
 import { isClaimed } from '../../node/directory/data-directory.ts';
 import { copyInitialised, testClusterSecret } from './mysql-server.ts';
 
-/**
- * Gives a new cluster initialised data directories, and the secret that they were created with. A
- * cluster that has run before is left unchanged.
- */
+/** Like `giveEmptyServers`, but a cluster that has run before is left unchanged. */
 export async function prepareServers(directory: string, ids: readonly string[]): Promise<void> {
-  if (ids.some((id) => isClaimed(join(directory, id)))) return;
+  if (!ids.some((id) => isClaimed(join(directory, id)))) await giveEmptyServers(directory, ids);
+}
+
+/** Gives the nodes initialised data directories, and the secret that those were created with. */
+export async function giveEmptyServers(directory: string, ids: readonly string[]): Promise<void> {
   for (const id of ids) {
     const server = join(directory, id, 'mysql');
     await mkdir(server, { recursive: true, mode: 0o700 });
