@@ -15,7 +15,11 @@ import { optionsText } from '../../node/backup/server-settings.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
-import { checkDataDirectory, directoryFormats, readIdentity } from '../../node/directory/data-directory.ts';
+import {
+  checkDataDirectory,
+  directoryFormats,
+  readIdentity,
+} from '../../node/directory/data-directory.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
@@ -72,7 +76,8 @@ export async function runRescue(
   const mark = await server.rebuildMark();
   refuseDoubts(mark === null ? [] : [doubtOf(mark)], accepted, terminal);
   const { first } = directoryFormats;
-  if ((readIdentity(dataDirectory)?.formatVersion ?? first) !== first) await cutBinlog(dataDirectory, terminal);
+  if ((readIdentity(dataDirectory)?.formatVersion ?? first) !== first)
+    await cutBinlog(dataDirectory, terminal);
   const ended = Promise.withResolvers<void>();
   server.onExit(() => ended.resolve());
   await server.start({ ignoresMark: true });

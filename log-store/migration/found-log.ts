@@ -40,7 +40,8 @@ export async function findLog(files: LockedFiles): Promise<FoundLog> {
   const segmentsFrom = index?.firstIndex ?? logIndex(state.lastIndex + 1);
   async function* read(range: RecordRange): AsyncGenerator<readonly Uint8Array[]> {
     const lastInLevel = logIndex(Math.min(range.last, segmentsFrom - 1));
-    if (range.first <= lastInLevel) yield* readLevelRecords(engine, { ...range, last: lastInLevel });
+    if (range.first <= lastInLevel)
+      yield* readLevelRecords(engine, { ...range, last: lastInLevel });
     if (index === undefined || range.last < segmentsFrom) return;
     const first = logIndex(Math.max(range.first, segmentsFrom));
     yield* readSpans(new SegmentFiles(directory), index.spans(first, range.last), first);

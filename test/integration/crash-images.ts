@@ -49,7 +49,10 @@ export async function* crashImages(
     }
     if (kind.startsWith('write')) {
       await replace(directory, image);
-      const sizes = [await sizeOf(join(imageOf(at), name)), await sizeOf(join(image, name))] as const;
+      const sizes = [
+        await sizeOf(join(imageOf(at), name)),
+        await sizeOf(join(image, name)),
+      ] as const;
       await truncate(join(directory, name), Math.floor((sizes[0] + sizes[1]) / 2));
       yield { crash: 'torn', step };
     }

@@ -4,13 +4,32 @@ import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { type LevelLogStore, type LevelLogStoreOptions, LogReserve, openLevelLogStore } from '../../log-store/index.ts';
+import {
+  type LevelLogStore,
+  type LevelLogStoreOptions,
+  LogReserve,
+  openLevelLogStore,
+} from '../../log-store/index.ts';
 import { claimDataDirectory, raiseFormat } from '../../node/directory/data-directory.ts';
-import { earlierLogs, expectNoLevelEntries, unpackEarlier } from '../log-store/migration/earlier-logs.ts';
+import {
+  earlierLogs,
+  expectNoLevelEntries,
+  unpackEarlier,
+} from '../log-store/migration/earlier-logs.ts';
 import { writeLevelLog } from '../log-store/migration/level-log.ts';
 import { expectRecorded, optionsOfNode } from '../log-store/recorded-log.ts';
 import { sizesOf } from '../log-store/segment-site.ts';
-import { batch, entries, entry, hardState, levelOptions, readAll, rejection, snapshot, temporaryDirectory } from '../log-store/support.ts';
+import {
+  batch,
+  entries,
+  entry,
+  hardState,
+  levelOptions,
+  readAll,
+  rejection,
+  snapshot,
+  temporaryDirectory,
+} from '../log-store/support.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
 import { SmallDisk } from '../support/small-disk.ts';
 import { crashImages } from './crash-images.ts';
@@ -22,7 +41,9 @@ const migrator = fileURLToPath(new URL('log-store-migrator.ts', import.meta.url)
 const mebibyte = 1024 * 1024;
 
 let released: {
-  openLevelLogStore(options: LevelLogStoreOptions): Promise<LevelLogStore & { startSegments(): void }>;
+  openLevelLogStore(
+    options: LevelLogStoreOptions,
+  ): Promise<LevelLogStore & { startSegments(): void }>;
   claimDataDirectory: typeof claimDataDirectory;
 };
 
@@ -36,7 +57,9 @@ beforeAll(async () => {
   return () => program[Symbol.dispose]();
 });
 
-const crashed = earlierLogs.filter(({ version, name }) => version === '0.2.0' || /compacted/.test(name));
+const crashed = earlierLogs.filter(
+  ({ version, name }) => version === '0.2.0' || /compacted/.test(name),
+);
 
 test.each(crashed)(
   'the log $name of $version is whole after a kill or a power cut at every write',
@@ -53,7 +76,10 @@ test.each(crashed)(
       steps.push(step);
       if (crash === 'killed') {
         // The operator goes back, and the last release writes over what the copy has left.
-        await using back = await released.openLevelLogStore({ ...options, segmentSizes: sizesOf(1, 1e6) });
+        await using back = await released.openLevelLogStore({
+          ...options,
+          segmentSizes: sizesOf(1, 1e6),
+        });
         await expectRecorded(back, earlier.recorded, label);
         if (steps.length % 2 === 0) back.startSegments();
         await back.write(batch({ hardState: back.opened.hardState }));
@@ -78,10 +104,13 @@ test('without space for the copy the start is refused, and nothing is lost', asy
   await using directory = await temporaryDirectory();
   using disk = await SmallDisk.mount(directory.path, 120);
   const options = levelOptions(join(disk.reach(directory.path), 'log'));
-  const written = Array.from({ length: 30 }, (_, at) => entry(at + 1, 1, new Uint8Array(mebibyte).fill(at)));
-  await writeLevelLog(options.directory, written.map((one) => batch({ entries: [one] })));
-  const lastBytesOf = async (store: LevelLogStore) => (await readAll(store, 1, 30)).map(({ payload }) => payload.at(-1));
-  const expected = written.map((_, at) => at);
+  const written = Array.from({ length: 30 }, (_, at) =>
+    entry(at + 1, 1, new Uint8Array(mebibyte).fill(at)),
+  );
+  await writeLevelLog(
+    options.directory,
+    written.map((one) => batch({ entries: [one] })),
+  );
   disk.fill(40);
 
   expect(await rejection(openLevelLogStore(options))).toMatchObject({
@@ -106,34 +135,35 @@ test('without space for the copy the start is refused, and nothing is lost', asy
 
   disk.fill(56);
   await using store = await openLevelLogStore(options);
-  expect(await lastBytesOf(store)).toEqual(expected);
+  const found = await readAll(store, 1, 30);
+  expect(found.map(({ payload }) => payload.at(-1))).toEqual(written.map((_, at) => at));
   expect(await new LogReserve(options.directory).freeBytes()).toBeGreaterThan(54 * mebibyte);
 });
 
 test.each([
   ['a new directory', null],
   ...earlierLogs.map((one) => [`the migrated ${one.name} of ${one.version}`, one] as const),
-] as const)(
-  'the last release opens and continues %s',
-  async (_case, earlier) => {
-    await using directory = await (earlier === null ? temporaryDirectory() : unpackEarlier(earlier));
-    if (earlier === null) claimDataDirectory(directory.path, { clusterId: 'new', node: 'n1' });
-    const options = optionsOfNode(directory.path);
-    const own = await openLevelLogStore(options);
-    await own.close();
-    await raiseFormat(directory.path);
-    const first = own.opened.lastIndex + 1;
+] as const)('the last release opens and continues %s', async (_case, earlier) => {
+  await using directory = await (earlier === null ? temporaryDirectory() : unpackEarlier(earlier));
+  if (earlier === null) claimDataDirectory(directory.path, { clusterId: 'new', node: 'n1' });
+  const options = optionsOfNode(directory.path);
+  const own = await openLevelLogStore(options);
+  await own.close();
+  await raiseFormat(directory.path);
+  const first = own.opened.lastIndex + 1;
 
-    released.claimDataDirectory(directory.path, { clusterId: options.clusterId, node: options.nodeId });
-    const back = await released.openLevelLogStore(options);
-    if (earlier !== null) await expectRecorded(back, earlier.recorded);
-    await back.write(batch({ hardState: hardState(9, 'n2'), entries: entries(first, first + 3, 9) }));
-    await back.write(batch({ snapshot: snapshot(first, 9) }));
-    await back.close();
+  released.claimDataDirectory(directory.path, {
+    clusterId: options.clusterId,
+    node: options.nodeId,
+  });
+  const back = await released.openLevelLogStore(options);
+  if (earlier !== null) await expectRecorded(back, earlier.recorded);
+  await back.write(batch({ hardState: hardState(9, 'n2'), entries: entries(first, first + 3, 9) }));
+  await back.write(batch({ snapshot: snapshot(first, 9) }));
+  await back.close();
 
-    await using again = await openLevelLogStore(options);
-    expect([back.disk, again.disk]).toEqual([own.disk, own.disk]);
-    expect(again.opened.hardState).toEqual(hardState(9, 'n2'));
-    expect(await readAll(again, first + 1, first + 3)).toEqual(entries(first + 1, first + 3, 9));
-  },
-);
+  await using again = await openLevelLogStore(options);
+  expect([back.disk, again.disk]).toEqual([own.disk, own.disk]);
+  expect(again.opened.hardState).toEqual(hardState(9, 'n2'));
+  expect(await readAll(again, first + 1, first + 3)).toEqual(entries(first + 1, first + 3, 9));
+});

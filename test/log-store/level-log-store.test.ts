@@ -84,9 +84,7 @@ test.each([
   expect(foreign).toMatchObject({
     code: 'DATA_FOREIGN',
     exitStatus: 12,
-    message: expect.stringContaining(
-      `has log format ${version}, this program has ${logFormat}`,
-    ),
+    message: expect.stringContaining(`has log format ${version}, this program has ${logFormat}`),
   });
   await setFormatVersion(directory.path, logFormat);
   await using again = await openLevelLogStore(levelOptions(directory.path));

@@ -224,4 +224,3 @@ test('the batches of another log are not replayed', async () => {
 
   expect(store.opened.lastIndex).toBe(0);
 });
-

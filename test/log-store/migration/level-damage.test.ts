@@ -3,9 +3,18 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { Level } from 'level';
 import { expect, test } from 'vitest';
-import { type LevelLogStore, openLevelLogStore, openReadOnlyLog } from '../../../log-store/index.ts';
+import {
+  type LevelLogStore,
+  openLevelLogStore,
+  openReadOnlyLog,
+} from '../../../log-store/index.ts';
 import { identityKey } from '../../../log-store/keys.ts';
-import { entryKey, snapshotKey, stateKey, termRunKey } from '../../../log-store/migration/level-keys.ts';
+import {
+  entryKey,
+  snapshotKey,
+  stateKey,
+  termRunKey,
+} from '../../../log-store/migration/level-keys.ts';
 import { decodeRecord, encodeRecord } from '../../../log-store/record-codec.ts';
 import type { Entry } from '../../../raft/core/entry.ts';
 import { logIndex } from '../../../raft/core/types.ts';
@@ -151,7 +160,11 @@ test.each([2, 1500])('damage in entry %i of a long log is refused (H25)', async 
 });
 
 test.each([
-  ['is gone', (db: Raw) => db.del(snapshotKey), /begins at 61, and the entry before that is entry 0/],
+  [
+    'is gone',
+    (db: Raw) => db.del(snapshotKey),
+    /begins at 61, and the entry before that is entry 0/,
+  ],
   ['is damaged', (db: Raw) => changeKey(db, snapshotKey), /the entry before that is damaged/],
   ['is not continued', relink(61), /entry 6[12] .*written behind another entry/],
 ])('a compacted log whose snapshot record %s is refused (R16)', async (_case, damage, message) => {

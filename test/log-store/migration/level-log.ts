@@ -1,6 +1,10 @@
 import { join } from 'node:path';
 import { DurableMarker } from '../../../log-store/durable-marker.ts';
-import { type BatchOperation, defaultEngineOptions, openEngine } from '../../../log-store/engine.ts';
+import {
+  type BatchOperation,
+  defaultEngineOptions,
+  openEngine,
+} from '../../../log-store/engine.ts';
 import { frame, frameKind } from '../../../log-store/frame-codec.ts';
 import { identityKey } from '../../../log-store/keys.ts';
 import {
@@ -41,7 +45,9 @@ export function* levelBatches(batches: Iterable<LogBatch>): Generator<LevelBatch
     for (const [at, { index, term }] of batch.entries.entries()) {
       operations.push(put(entryKey(index), Buffer.concat(plan.records[at] ?? [])));
       if (term === lastTerm) continue;
-      const run = frame(frameKind.termRun, (body) => writeTermRun(body, { term, firstIndex: index }));
+      const run = frame(frameKind.termRun, (body) =>
+        writeTermRun(body, { term, firstIndex: index }),
+      );
       operations.push(put(termRunKey(index), run));
       lastTerm = term;
     }

@@ -51,18 +51,21 @@ test.each(earlierLogs)(
   },
 );
 
-test.each(earlierLogs)('recover reads the log $name of $version, and changes nothing', async (earlier) => {
-  await using directory = await unpackEarlier(earlier);
-  const { directory: log } = optionsOfNode(directory.path);
-  const before = await contentOf(log);
+test.each(earlierLogs)(
+  'recover reads the log $name of $version, and changes nothing',
+  async (earlier) => {
+    await using directory = await unpackEarlier(earlier);
+    const { directory: log } = optionsOfNode(directory.path);
+    const before = await contentOf(log);
 
-  {
-    await using node = await readSurvivingNode(directory.path, new SystemClock());
-    await expectRecorded(node.store, earlier.recorded);
-  }
+    {
+      await using node = await readSurvivingNode(directory.path, new SystemClock());
+      await expectRecorded(node.store, earlier.recorded);
+    }
 
-  expect(await contentOf(log)).toEqual(before);
-});
+    expect(await contentOf(log)).toEqual(before);
+  },
+);
 
 test('a copied entry is repaired from another member', async () => {
   await using directory = await temporaryDirectory();
@@ -73,7 +76,10 @@ test('a copied entry is repaired from another member', async () => {
   await overwrite(path, (await readFile(path)).indexOf('payload 4 of'), Uint8Array.of(0));
   const peer = async (index: number) => written[index - 1] ?? ('lacking' as const);
 
-  await using store = await openLevelLogStore({ ...levelOptions(directory.path), peers: () => [peer] });
+  await using store = await openLevelLogStore({
+    ...levelOptions(directory.path),
+    peers: () => [peer],
+  });
 
   expect(await readAll(store, 1, 9)).toEqual(written);
 });
@@ -99,16 +105,24 @@ test('a slow migration logs its progress, and holds the lock throughout', async 
   let second: Promise<unknown> | undefined;
   const clock = Object.assign(new SystemClock(), {
     monotonicMs: () => {
-      if (events.length === 1) second ??= rejection(openLevelLogStore(levelOptions(directory.path)));
+      if (events.length === 1)
+        second ??= rejection(openLevelLogStore(levelOptions(directory.path)));
       nowMs += 5000;
       return nowMs;
     },
   });
   const segmentSizes = sizesOf(20_000, 1e6);
 
-  await using _store = await openLevelLogStore({ ...levelOptions(directory.path), logger, clock, segmentSizes });
+  await using _store = await openLevelLogStore({
+    ...levelOptions(directory.path),
+    logger,
+    clock,
+    segmentSizes,
+  });
 
-  const progress = events.flatMap(([event, fields]) => (event === 'log-store-migrating' ? [fields] : []));
+  const progress = events.flatMap(([event, fields]) =>
+    event === 'log-store-migrating' ? [fields] : [],
+  );
   expect(progress.at(0)).toMatchObject({ step: 'copy', percent: expect.closeTo(10, -1.3) });
   expect(progress.at(-1)).toEqual({ step: 'delete', percent: 100 });
   expect(await second).toMatchObject({ code: 'DATA_IN_USE' });

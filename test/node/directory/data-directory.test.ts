@@ -2,7 +2,11 @@ import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { replaceFileSync } from '../../../base/durable-files.ts';
-import { claimDataDirectory, raiseFormat, readIdentity } from '../../../node/directory/data-directory.ts';
+import {
+  claimDataDirectory,
+  raiseFormat,
+  readIdentity,
+} from '../../../node/directory/data-directory.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const identity = { formatVersion: 3, clusterId: '12345678', node: 'n1' } as const;
