@@ -322,9 +322,6 @@ export const logEvents = {
     'log-store-checked': 'The background verification of the Raft log has finished its first pass.',
     'log-store-migrating':
       'The node copies a Raft log that version 0.2.0 or earlier began, and starts afterwards. The `step` is `check`, `copy` or `delete`, and `percent` of it is done.',
-    'log-store-migrated': 'The node has copied about this many `bytes` of its Raft log into the current format.',
-    'log-store-migrating':
-      'The node copies a Raft log that version 0.2.0 or earlier began, and starts afterwards. The `step` is `check`, `copy` or `delete`, and `percent` of it is done.',
     'log-store-migrated':
       'The node has copied about this many `bytes` of its Raft log into the current format.',
     'log-store-opened': 'The node opened its Raft log.',
