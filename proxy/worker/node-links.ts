@@ -8,7 +8,7 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { SilentHosts } from '../../base/silent-hosts.ts';
-import { TlsAcceptor } from '../../base/tls-acceptor.ts';
+import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import type { HandshakeFacts } from '../core/idle-links.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { sessionProtocol } from '../core/wire/link-heartbeats.ts';
@@ -177,10 +177,11 @@ export class NodeLinks {
           else this.#serve(secured, { ...certificate, generation }, { count, origin, settle });
         });
     };
-    // A test of the port sends nothing, and needs no TLS.
+    // Other nodes test this port with one byte that is not TLS, and wait until it is closed.
     socket.once('data', (bytes: Buffer) => {
       socket.pause().unshift(bytes);
-      this.#acceptor.accept(socket, onSecured);
+      if (beginsTls(bytes)) this.#acceptor.accept(socket, onSecured);
+      else destroy();
     });
     socket.on('error', destroy).on('end', destroy);
   }

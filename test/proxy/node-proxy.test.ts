@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import { dialPort } from '../../base/dial-port.ts';
 import { dialOptions } from '../../base/node-tls.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { testCredentials } from '../support/node-credentials.ts';
@@ -319,6 +320,13 @@ test('a forwarding port serves a node that names no protocol, but nobody without
     ALPNProtocols: ['binraft-session/4'],
   });
   await expect(once(old, 'secureConnect')).rejects.toThrow('no application protocol');
+});
+
+test('a forwarding port passes the test of other nodes at once', async () => {
+  await using leader = await TestProxy.open();
+  const port = leader.proxy.ports.forwardReadWrite;
+
+  expect((await dialPort({ host: '127.0.0.1', port }, 10_000, Uint8Array.of(0))).kind).toBe('open');
 });
 
 test('sessions end when their port is routed to another server', async () => {

@@ -196,8 +196,8 @@ function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
     const refusals = (status.refusals ?? []).filter(
       ({ by, reason }) =>
         countOf(node) >= countOf(by) &&
-        // A node with a wrong certificate cannot be queried either, and is reported as unreachable.
-        (!reason.startsWith('certificate') || statuses.some((other) => other.node === by)),
+        // A node that fails the TLS handshake cannot be queried, and is reported as unreachable.
+        (!/^(?:certificate|no-tls)/.test(reason) || statuses.some((other) => other.node === by)),
     );
     const reasons = new Set(refusals.map(({ reason }) => reason));
     return [...reasons].map((reason) => {
