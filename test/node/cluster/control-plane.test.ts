@@ -23,7 +23,12 @@ class Planes {
   transferOutcome: TransferReport['outcome'] = 'handed-over';
 
   constructor(...nodes: readonly NodeChange[]) {
-    this.statuses = new Map(reachedOf(clusterWith(...nodes)).map((one) => [one.node, one]));
+    // Without sessions, a switchover has no moves to wait for.
+    const statuses = reachedOf(clusterWith(...nodes)).map((one) => ({
+      ...one,
+      proxy: { ...one.proxy, readWriteSessions: 0, readOnlySessions: 0 },
+    }));
+    this.statuses = new Map(statuses.map((one) => [one.node, one]));
   }
 
   peers(self: string): Peers {
