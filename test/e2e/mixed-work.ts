@@ -16,6 +16,12 @@ import type { RolledCluster } from './rolled-cluster.ts';
 
 const app = { appPassword: 'secret' };
 
+/** The checksums of these values depend on the row format. */
+export const sharesSql: readonly string[] = [
+  'CREATE TABLE shop.shares (id INT PRIMARY KEY, share DOUBLE, doc JSON, KEY (share))',
+  'INSERT INTO shop.shares VALUES (1, 0.1, JSON_ARRAY(1.50)), (2, 0.2, NULL)',
+];
+
 /** Sessions at every node keep their variables, and readers stay on replicas or end. */
 export async function expectMovesTo(cluster: RolledCluster, target: string): Promise<void> {
   const { nodes } = cluster;
@@ -35,7 +41,7 @@ export async function expectMovesTo(cluster: RolledCluster, target: string): Pro
 
   for (const { plain, pending, reader } of sessions) {
     expect((await plain.query('SELECT @kept AS kept'))[0]).toEqual([{ kept: 7 }]);
-    await expect(pending.query('DELETE FROM shop.t1 WHERE FALSE')).rejects.toThrow(
+    await expect(pending.query('DELETE FROM shop.writes WHERE FALSE')).rejects.toThrow(
       /READ ONLY|closed|PROXY_NOT_EXECUTED/,
     );
     const answer = await reader
@@ -47,17 +53,13 @@ export async function expectMovesTo(cluster: RolledCluster, target: string): Pro
   }
 }
 
-/** The node `asked` runs a check, which finds a row that only `replica` has, and repairs it. */
+/** The node `asked` runs a check, which finds a wrong row on `replica`, and repairs it. */
 export async function expectRowRepaired(
   cluster: RolledCluster,
   { replica, asked }: { readonly replica: string; readonly asked: string },
 ): Promise<void> {
   const { nodes } = cluster;
-  const table = cluster.newTable();
-  await cluster.run(
-    `CREATE TABLE ${table} (id INT PRIMARY KEY, share FLOAT, doc JSON, KEY (share))`,
-    `INSERT INTO ${table} VALUES (1, 0.1, JSON_ARRAY(1.50)), (2, 0.2, NULL)`,
-  );
+  const table = 'shop.shares';
   await untilVerified(cluster);
   const before = await nodes.status(replica);
   const directory = nodes.directoryOf(replica);

@@ -10,11 +10,12 @@ import { ReleasedProgram } from '../support/released-program.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { SmallDisk } from '../support/small-disk.ts';
 import { verify } from '../support/verify.ts';
-import { Workload } from '../support/workload.ts';
+import { Workload, type WriteHistory } from '../support/workload.ts';
 
 /** The last release, or this checkout. */
 export type RolledVersion = 'old' | 'new';
 
+const writes = 'shop.writes';
 const linkPorts = ['raft', 'admin', 'forwardReadWrite', 'forwardReadOnly'] as const;
 
 /** Nodes that each run one of two versions, and reach each other only through a tap. */
@@ -24,6 +25,7 @@ export class RolledCluster implements AsyncDisposable {
   readonly ids: readonly string[];
   readonly tap: LinkTap = new LinkTap();
   readonly released: ReleasedProgram = new ReleasedProgram();
+  readonly #histories: WriteHistory[] = [];
   #tables = 0;
 
   private constructor(nodes: LoneNodes, servers: readonly string[], witnesses: readonly string[]) {
@@ -53,7 +55,10 @@ export class RolledCluster implements AsyncDisposable {
     await this.released.run(['--help']);
     for (const id of this.ids) this.#start(id, version);
     await this.healthy();
-    await this.run('CREATE DATABASE shop');
+    await this.run(
+      'CREATE DATABASE shop',
+      `CREATE TABLE ${writes} (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))`,
+    );
   }
 
   /** Every mix of versions also replicates DDL on a table without a key. */
@@ -106,17 +111,23 @@ export class RolledCluster implements AsyncDisposable {
     await this.healthy();
   }
 
-  /** Clients write at every node during `act`. Then each server must have what was acknowledged. */
+  /** Clients write at every node during `act`. Then each server must have all writes so far. */
   async underLoad(act: (load: Workload) => Promise<void>): Promise<void> {
-    const table = this.newTable();
-    await this.run(`CREATE TABLE ${table} (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80))`);
-    const ports = this.ids.map((id) => this.nodes.ports(id).readWrite);
-    await using load = new Workload({ user: 'app', password: 'secret', ports, writers: 4, table });
+    await using load = new Workload({
+      user: 'app',
+      password: 'secret',
+      ports: this.ids.map((id) => this.nodes.ports(id).readWrite),
+      writers: 4,
+      restMs: 250,
+      table: writes,
+      idPrefix: `${this.#histories.length}-`,
+    });
     await load.progress(20);
     await act(load);
     await load.progress(20);
     const cluster = { appPassword: 'secret', settled: () => this.settled() };
-    expect((await verify(cluster, table, [await load.stop()])).violations).toEqual([]);
+    this.#histories.push(await load.stop());
+    expect((await verify(cluster, writes, this.#histories)).violations).toEqual([]);
   }
 
   async lead(id: string): Promise<void> {
@@ -131,11 +142,12 @@ export class RolledCluster implements AsyncDisposable {
     return eventually(async () => {
       const statuses = await Promise.all(this.ids.map((id) => this.nodes.status(id)));
       const primary = statuses.find(({ proxy }) => proxy.isGateOpen)?.node;
-      for (const { node, raft, mysql } of statuses) {
+      for (const { node, raft, mysql, forwardingFaults = [] } of statuses) {
         const { incoming, outgoing } = raft.membership;
         const areVoting = outgoing.length === 0 && incoming.every(({ kind }) => kind !== 'learner');
         const isServing = !this.servers.includes(node) || mysql.health === 'ok';
         if (raft.leaderId !== primary) throw new Error(`${node} follows ${raft.leaderId}`);
+        if (forwardingFaults.length > 0) throw new Error(`${node} cannot forward everywhere`);
         if (!areVoting) throw new Error(`not all members vote at ${node}`);
         if (!isServing) throw new Error(`${node} is ${mysql.health}: ${mysql.complaints.join()}`);
       }
