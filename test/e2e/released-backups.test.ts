@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { createConnection } from '../../mysql-bridge/server/connection/driver.ts';
@@ -39,7 +39,9 @@ describe.each(withBackups)('release $version', (release) => {
   test.each(['plain', 'encrypted'])('the %s backup verifies', async (name) => {
     const { output } = await runCommand(['backup', 'verify', ...backupOf(name)]);
 
-    expect(output).toMatch(fullArchives === null ? lacksOnlySnapshot : /The backup is whole/);
+    const hasSnapshot = readdirSync(join(directory, name)).some((one) => /^snapshot/.test(one));
+    const isWhole = fullArchives !== null || !hasSnapshot;
+    expect(output).toMatch(isWhole ? /The backup is whole/ : lacksOnlySnapshot);
   });
 
   test('the encrypted backup restores', async () => {
