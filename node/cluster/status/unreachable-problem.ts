@@ -1,3 +1,5 @@
+import { foundNoTls } from '../../../base/tls-acceptor.ts';
+import { upgradeAdvice } from '../../../raft/tcp/refusal-reason.ts';
 import { dnsFaultText } from './dns-problems.ts';
 import { isLinkUp } from './link-problems.ts';
 import type { NodeStatus, UnreachableMember } from './node-status.ts';
@@ -29,6 +31,10 @@ export function unreachableProblem(
       ...withRemedyForSilence(problemOf({ code: 'unreachable', nodes, text }), context, false),
       advice,
     };
+  }
+  if (foundNoTls(reason)) {
+    const text = `${address} answers without TLS: check that address, or ${upgradeAdvice}`;
+    return problemOf({ code: 'other-version', nodes, text }, context);
   }
   const where = reason.includes(address) ? '' : ` at ${address}`;
   const sign = signOfLife(id, reached);

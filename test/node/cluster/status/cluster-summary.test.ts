@@ -276,6 +276,17 @@ test.each<{
     problems: ['disk-full n2', 'wrong-secret n3'],
   },
   {
+    what: 'a node has no TLS',
+    members: [
+      leader('n1', ['n2'], { refusals: [{ by: 'n3', reason: 'no-tls, n3 answers without TLS' }] }),
+      node('n2', { refusals: [{ by: 'n3', reason: 'no-tls, n3 answers without TLS' }] }),
+      down('n3', 'write EPROTO SSL routines:tls_validate_record_header:wrong version number'),
+    ],
+    isPossible: true,
+    survived: 0,
+    problems: ['other-version n3'],
+  },
+  {
     what: 'a node has a secret by which the others cannot ask it',
     members: [
       leader('n1', ['n2'], { refusals: [{ by: 'n3', reason: 'certificate, of another' }] }),
