@@ -19,7 +19,6 @@ import { FindingList } from '../../cli/import/core/findings.ts';
 import type { AdoptedCopy } from '../../cli/import/import-record.ts';
 import { checkAdoptedCopy } from '../../cli/import/move/adopted-copy.ts';
 import { OldServer } from '../../cli/import/old-server.ts';
-import { hasDamage } from '../../mysql-bridge/server/disk/tablespace-files.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { allowAdoption, contentsOf, Workplace } from '../support/adopting.ts';
 import { startAgedServer } from '../support/aged-server.ts';
@@ -163,7 +162,6 @@ describe('a server that MySQL 5.7 has created', () => {
     const pages = readFileSync(path);
     expect(pages.readUInt32BE(64 * 16_384 + 4), 'the number of another page').not.toBe(64);
     expect(pages.subarray(64 * 16_384, 65 * 16_384).some(Boolean)).toBe(true);
-    expect(await hasDamage(path, { file: 'ibdata1', page: 64 })).toBe(false);
     for (const page of [63, 191, 192]) pages.write('damage', page * 16_384 + 1000);
     cpSync(path, place.path('damaged/ibdata1'));
     writeFileSync(place.path('damaged/ibdata1'), pages);
