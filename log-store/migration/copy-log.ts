@@ -7,8 +7,9 @@ import { emptySegment, type Segment, SegmentIndex } from '../segments/segment-in
 import { SegmentWriter } from '../segments/segment-writer.ts';
 import type { FoundLog } from './found-log.ts';
 
-/** The payload of one synced write. */
-const chunkBytesMax = 1024 * 1024;
+/** The payload of one read. More small records would outlive V8's young generation. */
+const chunkBytesMax = 256 * 1024;
+const chunksPerWrite = 16;
 
 export interface CopyTarget {
   readonly files: SegmentFiles;
@@ -30,6 +31,7 @@ export async function copyLog(log: FoundLog, target: CopyTarget): Promise<readon
   const bytesMax = Math.min(chunkBytesMax, segmentBytes);
   let [first, checksum, copiedBytes] = [firstIndex, log.snapshot?.checksum ?? chainStart, 0];
 
+  const hasMore = (): boolean => first <= last && index.active.bytes < segmentBytes;
   const nextChunk = async (): Promise<Buffer> => {
     const buffers: Uint8Array[] = [];
     for (const record of await log.reader.range({ first, last, bytesMax, countMin: 1 })) {
@@ -50,11 +52,12 @@ export async function copyLog(log: FoundLog, target: CopyTarget): Promise<readon
     await using closers = new AsyncDisposableStack();
     const writer = await SegmentWriter.open(files.pathOf(index.active.number), { isEmpty: true });
     closers.defer(() => writer.close());
-    while (first <= last && index.active.bytes < segmentBytes) {
+    while (hasMore()) {
       const start = index.active.bytes;
-      const chunk = await nextChunk();
-      await promisify(writer.write.bind(writer))([chunk], start);
-      copiedBytes += chunk.length;
+      const chunks: Buffer[] = [];
+      while (hasMore() && chunks.length < chunksPerWrite) chunks.push(await nextChunk());
+      await promisify(writer.write.bind(writer))(chunks, start);
+      copiedBytes += index.active.bytes - start;
       target.onCopied(copiedBytes);
     }
   }

@@ -23,7 +23,7 @@ import { type MigrationContext, type OnProgress, progressLog } from './progress-
 const spareBytes = 24 * 1024 * 1024;
 /** Covers the indexes of the segments, and the error of LevelDB's estimate. */
 const spareShare = 0.01;
-/** The keys that one write deletes. */
+/** The space is released after each so many keys. */
 const chunkKeysMax = 65_536;
 
 export interface MigrationOptions extends MigrationContext {
@@ -113,16 +113,16 @@ function firstNewSegment({ recovered }: FoundLog): number {
 /** Nothing reads these keys any more, so the deletions need no sync. */
 async function removeLevelEntries(engine: Engine, onProgress: OnProgress): Promise<void> {
   const [start, lt] = [entryKey(logIndex(0)), termRunKeysEnd];
+  const firstKey = async (gte: Uint8Array): Promise<Uint8Array | undefined> =>
+    (await engine.keys({ gte, lt, limit: 1 }).all())[0];
   const bytes = await bytesBetween(engine, start, lt);
-  for (let gte = start; ;) {
-    const keys = await engine.keys({ gte, lt, limit: chunkKeysMax, fillCache: false }).all();
-    const last = keys.at(-1);
-    if (last === undefined) break;
-    await engine.batch(keys.map((key) => ({ type: 'del', key })));
-    await reclaim(engine, gte, last);
-    gte = last;
+  // Space without a key remains if a crash has come between a deletion and the release.
+  if (bytes === 0 && (await firstKey(start)) === undefined) return;
+  for (let gte = start; gte !== lt;) {
+    await engine.clear({ gte, lt, limit: chunkKeysMax });
+    const next = (await firstKey(gte)) ?? lt;
+    await reclaim(engine, gte, next);
+    gte = next;
     onProgress('delete', 1 - (await bytesBetween(engine, gte, lt)) / bytes);
   }
-  // A crash may have come between a deletion and the release of its space.
-  if ((await bytesBetween(engine, start, lt)) > 0) await reclaim(engine, start, lt);
 }
