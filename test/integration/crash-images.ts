@@ -81,7 +81,7 @@ async function recordSteps(
   });
 }
 
-/** LevelDB relies on the sync of a file to store its name too. Other files need their directory's. */
+/** LevelDB relies on a file's sync to store its name too. Other files need their directory's. */
 async function loseUnsynced(directory: string, durable: (name: string) => string): Promise<void> {
   for (const name of await filesOf(directory)) {
     const path = join(directory, name);

@@ -13,31 +13,28 @@ const mebibyte = 1024 * 1024;
 test.each([
   ['segments', 'opens quickly'],
   ['LevelDB', 'is migrated, and then opens quickly'],
-])(
-  'in little memory, a log of 1,000,000 entries in %s %s',
-  async (format) => {
-    // A node must restart quickly, however long its log. The memory to open the long log is
-    // compared with that for a log a hundredth as long. The limit on CPU time is generous, because
-    // machines differ.
-    await using short = await temporaryDirectory();
-    await using long = await temporaryDirectory();
-    await buildLog(short.path, 10_000, format);
-    await buildLog(long.path, 1_000_000, format);
+])('in little memory, a log of 1,000,000 entries in %s %s', async (format) => {
+  // A node must restart quickly, however long its log. The memory to open the long log is
+  // compared with that for a log a hundredth as long. The limit on CPU time is generous, because
+  // machines differ.
+  await using short = await temporaryDirectory();
+  await using long = await temporaryDirectory();
+  await buildLog(short.path, 10_000, format);
+  await buildLog(long.path, 1_000_000, format);
 
-    const shortCost = await openInProcess(short.path);
-    const longCost = await openInProcess(long.path);
+  const shortCost = await openInProcess(short.path);
+  const longCost = await openInProcess(long.path);
 
-    process.stdout.write(
-      `opened 1,000,000 entries in ${Math.round(longCost.tookMs)} ms (10,000: ${Math.round(shortCost.tookMs)} ms), ` +
-        `${Math.round((longCost.memoryBytes ?? 0) / mebibyte)} MiB (${Math.round((shortCost.memoryBytes ?? 0) / mebibyte)} MiB)\n`,
-    );
-    expect(longCost.lastIndex).toBe(1_000_000);
-    const { cpuMs } = format === 'LevelDB' ? await openInProcess(long.path) : longCost;
-    expect(cpuMs).toBeLessThan(10_000);
-    const grownBytes = (longCost.memoryBytes ?? 0) - (shortCost.memoryBytes ?? 0);
-    expect(grownBytes).toBeLessThan(128 * mebibyte);
-  },
-);
+  process.stdout.write(
+    `opened 1,000,000 entries in ${Math.round(longCost.tookMs)} ms (10,000: ${Math.round(shortCost.tookMs)} ms), ` +
+      `${Math.round((longCost.memoryBytes ?? 0) / mebibyte)} MiB (${Math.round((shortCost.memoryBytes ?? 0) / mebibyte)} MiB)\n`,
+  );
+  expect(longCost.lastIndex).toBe(1_000_000);
+  const { cpuMs } = format === 'LevelDB' ? await openInProcess(long.path) : longCost;
+  expect(cpuMs).toBeLessThan(10_000);
+  const grownBytes = (longCost.memoryBytes ?? 0) - (shortCost.memoryBytes ?? 0);
+  expect(grownBytes).toBeLessThan(128 * mebibyte);
+});
 
 async function openInProcess(directory: string): Promise<OpenCost> {
   const script = new URL('./log-store-opener.ts', import.meta.url).pathname;
