@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { build, type Plugin } from 'rolldown';
 import { assert } from '../base/assert.ts';
@@ -19,28 +20,48 @@ const external = Object.keys(dependencies).map(
 /** A line of code, not of a comment, that asks where its file is. */
 const ownPath = /^(?!\s*(?:\/?\*|\/\/)).*\b(?:__dirname|__filename|import\.meta)\b/m;
 
+/** These start most often, so each has a bundle with only the functions that it can reach. */
+const ownBundles: Readonly<Record<string, string>> = { node: 'node.ts', status: 'admin.ts' };
+const dispatcher = `const name = process.argv[2];
+await import(${JSON.stringify(Object.keys(ownBundles))}.includes(name) ? \`./main-\${name}.js\` : './main-any.js');
+`;
+
+/** Importing one of these does nothing that other modules need, so an unused import can go. */
+const selfContained =
+  /\.ts$|\/node_modules\/(?:mysql2\/(?:index|promise)\.js|iconv-lite\/lib\/index\.js|@peculiar\/.*\/index\.js)$/;
+
 /**
- * Writes each program to the path that its source has, and the shared code to `parts/`. Returns the
- * directories of the libraries whose code they contain.
+ * Writes each program to the path that its source has, and what they load lazily to `parts/`.
+ * Returns the directories of the libraries whose code they contain.
  */
 export async function bundlePrograms(directory: string): Promise<ReadonlySet<string>> {
-  const { output } = await build({
-    cwd: checkout,
-    input: { [main]: `${main}.ts` },
-    platform: 'node',
-    external,
-    // A program awaits its whole run at the top level, so a part that imported it would never load.
-    preserveEntrySignatures: 'strict',
-    plugins: [sourcePaths()],
-    output: {
-      dir: directory,
-      // With the hash, a process whose package was replaced fails instead of mixing two versions.
-      chunkFileNames: 'parts/[name]-[hash].js',
-      keepNames: true,
-      minifyInternalExports: false,
-    },
-  });
-  const modules = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+  const programs = new Set<string>();
+  const modules: string[] = [];
+  const bundle = async (name: string, source: string, ...more: Plugin[]): Promise<void> => {
+    const { output } = await build({
+      cwd: checkout,
+      input: { [name]: `${source}.ts` },
+      platform: 'node',
+      external,
+      // A program awaits its run at the top level, so a part that imported it would never load.
+      preserveEntrySignatures: 'strict',
+      plugins: [...more, sourcePaths(programs)],
+      output: {
+        dir: directory,
+        // With the hash, a process whose package was replaced fails instead of mixing two versions.
+        chunkFileNames: 'parts/[name]-[hash].js',
+        keepNames: true,
+        minifyInternalExports: false,
+        comments: { legal: true, annotation: false, jsdoc: false },
+      },
+    });
+    modules.push(...output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : [])));
+  };
+  await bundle(`${main}-any`, main);
+  for (const [command, file] of Object.entries(ownBundles))
+    await bundle(`${main}-${command}`, main, onlyCommandsOf(file));
+  await writeFile(join(directory, `${main}.js`), dispatcher);
+  for (const program of programs) if (program !== main) await bundle(program, program);
   return new Set(modules.flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []));
 }
 
@@ -50,32 +71,36 @@ export async function bundlePage(source: string, directory: string): Promise<voi
   await build({ cwd: checkout, input: source, external, output });
 }
 
+/** Takes the other files of commands out of the list, because this bundle never loads them. */
+function onlyCommandsOf(file: string): Plugin {
+  const others = new RegExp(`import\\('\\./commands/(?!${RegExp.escape(file)}').+?'\\)`, 'g');
+  return {
+    name: 'only-commands',
+    transform: (code, id) =>
+      id.endsWith('/cli/command-list.ts') ? code.replaceAll(others, 'Promise.reject()') : null,
+  };
+}
+
 /**
- * Gives each of our modules the `import.meta` that it would have as a file of its own, and bundles
- * each program that it names with `programPath`.
+ * Gives each of our modules the `import.meta` that it would have as a file of its own, and adds
+ * each program that it names with `programPath` to `programs`.
  */
-function sourcePaths(): Plugin {
-  const programs = new Set([main]);
+function sourcePaths(programs: Set<string>): Plugin {
   return {
     name: 'source-paths',
     transform(code, id) {
-      const path = relative(checkout, id);
       if (id.startsWith('\0')) return null;
+      const path = relative(checkout, id);
+      const effects = selfContained.test(id) ? { moduleSideEffects: false } : {};
       if (!id.endsWith('.ts')) {
-        assert(
-          !ownPath.test(code),
-          `${path} needs its own path, so its library must be in dependencies`,
-        );
-        return null;
+        assert(!ownPath.test(code), `${path} needs its own path, so it must be in dependencies`);
+        return effects;
       }
-      for (const [, named = ''] of code.matchAll(/programPath\(\s*import\.meta\.url,\s*'(.+?)'/g)) {
-        const program = join(dirname(path), named);
-        if (programs.has(program)) continue;
-        programs.add(program);
-        const source = join(checkout, `${program}.ts`);
-        this.emitFile({ type: 'chunk', id: source, fileName: `${program}.js` });
-      }
-      return code.replaceAll(/\bimport\.meta\.(\w+)/g, (_, field) => metaOf(path, field));
+      assert(!/^import '/m.test(code), `${path} has an import without names, which would be lost`);
+      for (const [, named = ''] of code.matchAll(/programPath\(\s*import\.meta\.url,\s*'(.+?)'/g))
+        programs.add(join(dirname(path), named));
+      const metas = /\bimport\.meta\.(\w+)/g;
+      return { ...effects, code: code.replaceAll(metas, (_, field) => metaOf(path, field)) };
     },
     renderChunk: (code, { fileName }) =>
       code.replaceAll(outputRoot, relative(dirname(fileName), '.')),

@@ -1,7 +1,12 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
-import { fetchHttp, type HttpRequest, tlsOfClient } from '../../node/admin/client/http-request.ts';
+import {
+  type FetchedAnswer,
+  fetchHttp,
+  type HttpRequest,
+  tlsOfClient,
+} from '../../node/admin/client/http-request.ts';
 import type { ClusterLatency } from '../../node/cluster/status/latency-report.ts';
 import {
   type ClusterStatus,
@@ -36,6 +41,8 @@ export interface AdminAddress {
 
 /** The headers of a request, its TLS, and the address that may be sent them. */
 type Login = Pick<HttpRequest, 'headers' | 'tls'> & { readonly host?: string };
+
+type JsonAnswer = Omit<FetchedAnswer, 'body'>;
 
 const anonymous: Login = { tls: null };
 const statusTimeoutMs = scaledDeadline(5000);
@@ -83,7 +90,7 @@ export async function fetchLatency(address: AdminAddress): Promise<ClusterLatenc
 }
 
 async function read(address: AdminAddress, path: string): Promise<unknown> {
-  return await answerOf(await askNode(address, path, { timeoutMs: statusTimeoutMs }));
+  return await answerOf(await ask(address, path, { timeoutMs: statusTimeoutMs }));
 }
 
 /** With a `body`, the request is a POST. */
@@ -104,9 +111,18 @@ export async function askNode(
   path: string,
   question: AdminQuestion,
 ): Promise<Response> {
+  const { body, status } = await ask(address, path, question);
+  return new Response(body, { status });
+}
+
+async function ask(
+  address: AdminAddress,
+  path: string,
+  question: AdminQuestion,
+): Promise<FetchedAnswer> {
   const response = await send(address, path, question, anonymous);
   if (response.status !== 401) return response;
-  await response.body?.cancel();
+  await response.body.cancel();
   const again = await send(address, path, question, await loginAt(address));
   if (again.status !== 401) return again;
   const { message } = await refusalOf(again);
@@ -150,7 +166,7 @@ async function send(
   path: string,
   { body, timeoutMs, signal }: AdminQuestion,
   login: Login,
-): Promise<Response> {
+): Promise<FetchedAnswer> {
   try {
     return await fetchHttp({
       host,
@@ -166,13 +182,13 @@ async function send(
 }
 
 /** Rejects with ADMIN_REFUSED. */
-export async function answerOf(response: Response): Promise<unknown> {
+export async function answerOf(response: JsonAnswer): Promise<unknown> {
   if (!response.ok) throw await refusalOf(response);
   return await response.json();
 }
 
 /** The error message that the node sent. */
-export async function refusalOf(response: Response): Promise<OperationalError> {
+export async function refusalOf(response: JsonAnswer): Promise<OperationalError> {
   const body: unknown = await response.json().catch(() => null);
   const hasMessage = typeof body === 'object' && body !== null && 'message' in body;
   const text = `the node answered with HTTP status ${response.status}`;

@@ -114,7 +114,7 @@ describe.each([
     expect(file, stderr).toContain('/dist/');
     const before = readFileSync(file, 'utf8').split('\n').slice(0, Number(line));
     expect(before.at(-1)).toMatch(/^.{0,100}\.write\(.{0,100}$/);
-    expect(before.findLast((text) => text.startsWith('//#region'))).toMatch(/ cli\/\S+\.ts$/);
+    expect(before.findLast((text) => /^\/\/ \S+\.ts$/.test(text))).toMatch(/^\/\/ (?:cli|base)\//);
   });
 
   test('every command loads', async () => {

@@ -1,10 +1,14 @@
-import { type IncomingMessage, request as requestHttp } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import type { Readable } from 'node:stream';
+import { json } from 'node:stream/consumers';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { lookupHost } from '../../../base/host-resolver.ts';
 import { silentHosts } from '../../../base/silent-hosts.ts';
 import { trustAnchors } from '../../../base/trust-anchors.ts';
+
+// An import would also load the client behind `fetch`, which takes longer than Node's own start.
+const { request: requestHttp } = process.getBuiltinModule('node:http');
 
 /** One request to an admin port, from a node or from a tool. */
 export interface HttpRequest {
@@ -67,8 +71,16 @@ export function sendHttp(request: HttpRequest): Promise<IncomingMessage> {
   return response.promise;
 }
 
-/** The same request with the result of `fetch`, which itself accepts no certificate authority. */
-export async function fetchHttp(request: HttpRequest): Promise<Response> {
+/** A part of `Response`, which would load that client too. */
+export interface FetchedAnswer {
+  readonly status: number;
+  readonly ok: boolean;
+  readonly body: ReadableStream<Uint8Array>;
+  json(): Promise<unknown>;
+}
+
+/** The same request with a result like that of `fetch`, which accepts no certificate authority. */
+export async function fetchHttp(request: HttpRequest): Promise<FetchedAnswer> {
   const message = await sendHttp(request);
   const chunks: AsyncIterator<Uint8Array> = message[Symbol.asyncIterator]();
   const body = new ReadableStream<Uint8Array>({
@@ -79,7 +91,8 @@ export async function fetchHttp(request: HttpRequest): Promise<Response> {
     },
     cancel: () => void message.destroy(),
   });
-  return new Response(body, { status: message.statusCode ?? 0 });
+  const status = message.statusCode ?? 0;
+  return { status, ok: status >= 200 && status < 300, body, json: () => json(body) };
 }
 
 /** TLS that verifies the node against `authority` (PEM). */
