@@ -17,6 +17,7 @@ import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { mayChange } from '../../node/identity/secret-change.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { PortUse } from '../../node/ports.ts';
+import { defaultBasePort } from './base-port.ts';
 import { firstSettings } from './first-settings.ts';
 import { joined, withKeptSettings } from './kept-settings.ts';
 import { sizesForMemory } from './sizing.ts';
@@ -69,7 +70,8 @@ export interface LocalClusterOptions {
   readonly tickMs: number | null;
 }
 
-export const defaultBasePort = 7000;
+export { defaultBasePort };
+
 const defaultNodeCount = 3;
 const nodeCounts = [1, 3, 5, 7];
 const loopback = '127.0.0.1';

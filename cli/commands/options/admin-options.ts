@@ -7,7 +7,7 @@ import { ownAdminAddress } from '../../../node/config/own-node.ts';
 import { readExactPassword } from '../../../node/config/secret-files.ts';
 import type { AdminAddress } from '../../client/admin-client.ts';
 import { basicAuthorization } from '../../client/administrator.ts';
-import { defaultBasePort } from '../../setup/local-cluster.ts';
+import { defaultBasePort } from '../../setup/base-port.ts';
 
 const defaultAdmin: AdminAddress = { host: '127.0.0.1', port: defaultBasePort + 105 };
 
