@@ -23,11 +23,7 @@ import { previewTransfer } from './transfer-preview.ts';
 const exitNoWrites = 3;
 
 export function addStatus(program: Command, { terminal, clock, end }: CommandShell): void {
-  withAdminOptions(
-    program
-      .command('status')
-      .description('show whether writes are possible, every node, and any problems'),
-  )
+  withAdminOptions(program.command('status'))
     .option('--json', 'print the full status as JSON', false)
     .action(async (options: AskingArguments & { readonly json: boolean }) =>
       end(await runStatus({ ...options, admin: askedAddress(options) }, { terminal, clock })),
@@ -45,7 +41,6 @@ export function addTransfer(program: Command, { terminal, clock }: CommandShell)
   withAdminOptions(
     program
       .command('transfer')
-      .description('switch the primary over to another node (switchover)')
       .argument('[node]', 'the new primary (default: the best follower)')
       .option('--zone <zone>', 'move the primary and the votes to the nodes of this zone')
       .option('--yes', 'with --zone: do not ask for confirmation after a warning')
@@ -73,7 +68,6 @@ export function addSnapshot(program: Command, { terminal, clock }: CommandShell)
   withAdminOptions(
     program
       .command('snapshot')
-      .description('take a snapshot of a replica now')
       .argument(
         '[node]',
         'node to take it on (default: the node that is asked, or another replica)',

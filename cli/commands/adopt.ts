@@ -26,7 +26,6 @@ interface AdoptArguments extends SslArguments, MySqlOptionArguments {
 export function addAdopt(program: Command, { terminal, clock }: CommandShell): void {
   const command = program
     .command('adopt')
-    .description('create a new cluster from the files of a MySQL server')
     .argument('<from>', 'USER@HOST:PORT, or the directory of a stopped server, a clone or a backup')
     .requiredOption('--into <directory>', "the directory with this host's node.yaml, or a new one")
     .option('--check', 'check the source; nothing is changed', false)

@@ -38,10 +38,7 @@ interface BackupArguments extends AskingArguments, ServerArguments, StoreArgumen
 
 /** `binraft backup TARGET`, and its subcommands. */
 export function addBackup(program: Command, shell: BackupCommandShell): void {
-  const backup = program
-    .command('backup')
-    .description('back up the cluster, or bring a backup up to date')
-    .hook('preAction', tuneHeapForCopying);
+  const backup = program.command('backup').hook('preAction', tuneHeapForCopying);
   withServer(withAdminOptions(withTarget(backup)), 7130)
     .option('--follow', 'keep copying new commits, a second or two behind', false)
     .addOption(

@@ -42,7 +42,6 @@ const defaultWarmUpSeconds = { scratch: 20, running: 5 } as const;
 export function addBench(program: Command, { terminal, clock, end }: CommandShell): void {
   const command = program
     .command('bench')
-    .summary('measure commit latency and throughput')
     .description('measure the commit latency and throughput of a scratch cluster, or of your own')
     .addOption(
       new Option('--threads <number,...>', 'number of sessions of each load')

@@ -20,7 +20,6 @@ interface BootstrapArguments {
 export function addBootstrap(program: Command, { terminal, clock }: CommandShell): void {
   program
     .command('bootstrap')
-    .description('create the cluster of declared members, unless it exists')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option(
       '--from <target>',

@@ -29,7 +29,6 @@ interface ChangesArguments extends AskingArguments {
 export function addChanges(program: Command, { clock }: CommandShell): void {
   const command = program
     .command('changes')
-    .description('print committed row changes as JSON lines (change data capture)')
     .argument('[tables...]', 'schema.table, or a schema (default: all tables)')
     .option('--after <cursor>', 'continue after this cursor (default: start now)', notEmpty)
     .option('--copy', 'without a cursor, begin with all rows that the tables have', false)

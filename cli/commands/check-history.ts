@@ -39,7 +39,6 @@ interface CheckHistoryArguments {
 export function addCheckHistory(program: Command, { terminal, end }: CommandShell): void {
   program
     .command('check-history')
-    .summary('check a Jepsen-style history for consistency')
     .description(
       'check a Jepsen-style history; exit status 0: valid, 1: not valid, 2: unreadable or undecided',
     )

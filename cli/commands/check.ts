@@ -19,7 +19,6 @@ export function addCheck(program: Command, { terminal, end }: CommandShell): voi
   withAdminOptions(
     program
       .command('check')
-      .summary('compare the data of all nodes')
       .description(
         'compare the data of all nodes; exit status 0: equal, 1: different, 2: could not compare',
       )

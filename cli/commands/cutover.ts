@@ -40,11 +40,7 @@ const forwardOnly = [
 ];
 
 export function addCutover(program: Command, { terminal, clock }: CommandShell): void {
-  const command = withAdminOptions(
-    program
-      .command('cutover')
-      .description('move the writes from a server that import --follow follows to the cluster'),
-  )
+  const command = withAdminOptions(program.command('cutover'))
     .option('--dry-run', 'check and compare; nothing is changed')
     .option(
       '--timeout <seconds>',

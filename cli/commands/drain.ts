@@ -13,7 +13,6 @@ export function addDrainCommands(program: Command, { terminal, clock }: CommandS
   withAdminOptions(
     program
       .command('drain')
-      .description('take a node out of service, for maintenance')
       .argument('<node>', 'the node to drain; it keeps voting and replicating')
       .option('--dry-run', 'show what would happen; nothing is changed', false)
       .addOption(warmOption()),
@@ -21,12 +20,7 @@ export function addDrainCommands(program: Command, { terminal, clock }: CommandS
     const shell = { terminal, clock, warmMs: 1000 * options.warmSeconds };
     return runDrain(askedAddress(options), { node, isDryRun: options.dryRun }, shell);
   });
-  withAdminOptions(
-    program
-      .command('undrain')
-      .description('put a drained node back into service')
-      .argument('<node>', 'the drained node'),
-  ).action((node: string, options: AskingArguments) =>
-    runUndrain(askedAddress(options), node, terminal),
+  withAdminOptions(program.command('undrain').argument('<node>', 'the drained node')).action(
+    (node: string, options: AskingArguments) => runUndrain(askedAddress(options), node, terminal),
   );
 }

@@ -34,7 +34,6 @@ const exitStatuses = { passed: 0, failed: 1, inconclusive: 3, interrupted: 130 }
 
 export function addFaultTest(program: Command, shell: CommandShell): void {
   targetOptions(program.command('fault-test'))
-    .description('cause partitions, kills and pauses under load, and check every answer')
     .option(
       '--read-only <host:port,...>',
       "your cluster's read-only ports, to check them too",

@@ -37,9 +37,7 @@ export function addHistory(program: Command, shell: Shell): void {
       throw new InvalidArgumentError(messageOf(thrown));
     }
   };
-  withAdminOptions(
-    program.command('history').description('show what happened in the cluster, and why'),
-  )
+  withAdminOptions(program.command('history'))
     .option('--since <time>', "show the events from this time on, such as '2 hours ago'", time)
     .option(
       '--last <number>',

@@ -31,7 +31,6 @@ export function addHosts(program: Command, { terminal, clock }: CommandShell): v
   withConfigOption(
     program
       .command('init')
-      .description('create a cluster on several hosts, and print a join token')
       .argument('<hosts...>', 'addresses or names of 1, 3, 5 or 7 hosts, this host first')
       .option('--witness', 'make the last host a witness: it votes, but runs no MySQL', false)
       .option(
@@ -55,7 +54,6 @@ export function addHosts(program: Command, { terminal, clock }: CommandShell): v
   withConfigOption(
     program
       .command('join')
-      .description('fetch the configuration and secrets of this host with a join token')
       .argument('<token>', 'the join token that `binraft init` or `binraft invite` printed')
       .option(
         '--node <node>',
@@ -67,7 +65,6 @@ export function addHosts(program: Command, { terminal, clock }: CommandShell): v
   });
   program
     .command('invite')
-    .description('print a join token for a new or replaced host, and wait for it')
     .argument('[nodes...]', 'nodes to invite (default: all members that are not running)')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--host <host>', 'address of a new node, which is added to the cluster when it starts')
@@ -95,7 +92,6 @@ export function addHosts(program: Command, { terminal, clock }: CommandShell): v
 export function addDoctor(program: Command, { terminal, clock, end }: CommandShell): void {
   program
     .command('doctor')
-    .description('check this host and its connections to the other nodes')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .action(async (options: { readonly config?: string }) => {
       const file = options.config === undefined ? findConfigFile() : resolve(options.config);

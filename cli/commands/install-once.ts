@@ -14,7 +14,6 @@ interface InstallOnceArguments extends AskingArguments {
 /** `binraft install-once SCHEMA`. */
 export function addInstallOnce(program: Command, { terminal }: CommandShell): void {
   withAdminOptions(program.command('install-once'))
-    .description('install once(), which makes transactions safe to repeat')
     .argument('<schema>', "the application's schema")
     .option(
       '--keep-days <number>',

@@ -19,9 +19,7 @@ interface LatencyArguments {
 }
 
 export function addLatency(program: Command, { terminal, clock }: CommandShell): void {
-  withAdminOptions(
-    program.command('latency').description('show the latency of each stage of a commit'),
-  )
+  withAdminOptions(program.command('latency'))
     .option(
       '--seconds <number>',
       'how long to measure; 0 shows all commits since each node started',

@@ -53,7 +53,6 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   withAdminOptions(
     program
       .command('remove')
-      .description('remove a node, unless that would stop writes')
       .argument('<node>', 'the node to remove; it may be dead')
       .option(
         '--dry-run',
@@ -71,7 +70,6 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   withHost(
     program
       .command('add')
-      .description('add a running node, and wait until it has caught up')
       .argument('<node>', 'a new name, or the name of a removed node')
       .option('--replica', 'add it as a read replica, which does not vote or lead', false),
   ).action((node: string, options: AddArguments & { readonly replica: boolean }) =>
@@ -80,7 +78,6 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
   withHost(
     program
       .command('replace')
-      .description('add a node, then remove another one')
       .argument('<old>', 'the node to remove; it may be dead')
       .argument('<new>', 'the node to add; it must be running')
       .option('--yes', yesText, false),
@@ -91,9 +88,7 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
       confirming(shell, options),
     ),
   );
-  withAdminOptions(
-    program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
-  )
+  withAdminOptions(program.command('upgrade'))
     .option('--finish', 'confirm that all nodes run the same version of binraft')
     .option('--plan', 'show the order in which to upgrade MySQL; nothing is changed')
     .action(async (options: UpgradeArguments, command: Command) => {
@@ -114,17 +109,13 @@ function confirming(shell: MemberShell, { yes }: RemoveArguments): MemberShell {
 
 function addVoteCommands(program: Command, shell: MemberShell): void {
   withAdminOptions(
-    program
-      .command('promote')
-      .description('make a read replica a voter')
-      .argument('<node>', 'the read replica; it keeps its data'),
+    program.command('promote').argument('<node>', 'the read replica; it keeps its data'),
   ).action((node: string, options: AskingArguments) =>
     runPromote(askedAddress(options), node, shell),
   );
   withAdminOptions(
     program
       .command('demote')
-      .description('make a voter a read replica, unless that would stop writes')
       .argument('<node>', 'the voter; it keeps its data, and hands over first if it leads')
       .option('--yes', yesText, false),
   ).action((node: string, options: RemoveArguments) =>
@@ -151,7 +142,6 @@ interface RecoverArguments
 
 function addRecover(program: Command, shell: MemberShell): void {
   withMySqlOptions(withServer(withAccept(withDecisions(program.command('recover')))))
-    .description('create a new cluster after a majority is permanently lost')
     .argument('<directories...>', 'data directories of the surviving nodes, all stopped')
     .option('--plan', 'show which node is newest and what may be lost; nothing is changed', false)
     .option(
@@ -199,7 +189,6 @@ function addRecover(program: Command, shell: MemberShell): void {
 function addSalvage(program: Command, shell: MemberShell): void {
   program
     .command('salvage')
-    .description('save the transactions that a recovery lost, as a binlog file')
     .argument('<directory>', 'data directory of a stopped node of the old cluster')
     .requiredOption('--except <gtids>', '@@gtid_executed of the new cluster', gtidSet)
     .requiredOption('--into <file>', 'the binlog file to create')
@@ -231,7 +220,6 @@ interface RescueArguments extends AcceptArguments {
 
 function addRescue(program: Command, { terminal, clock }: MemberShell): void {
   withAccept(program.command('rescue'))
-    .description('run the MySQL of a stopped node read-only, to copy its data out')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option(
       '--port <number>',

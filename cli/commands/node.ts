@@ -9,7 +9,6 @@ import { untilStopped } from '../shell/until-stopped.ts';
 export function addNode(program: Command, { terminal, clock }: CommandShell): void {
   program
     .command('node')
-    .description('run the node of this host, in the foreground')
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--check', 'validate node.yaml and the files it names, then exit', false)
     .action(

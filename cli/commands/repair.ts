@@ -24,7 +24,6 @@ export function addRepair(program: Command, shell: CommandShell): void {
   withAdminOptions(
     program
       .command('repair')
-      .description('show where nodes disagree, or choose whose data to keep')
       .option('--keep <node>', 'make this node the primary, and copy it to nodes that differ'),
   ).action(async (options: AskingArguments & { readonly keep?: string }) => {
     const admin = askedAddress(options);

@@ -19,9 +19,7 @@ export function addReplay(
   program: Command,
   shell: { readonly terminal: Terminal; readonly clock: Clock },
 ): void {
-  const command: Command = program
-    .command('replay')
-    .description('show a transaction that replicas refuse, and replace or skip it');
+  const command: Command = program.command('replay');
   withAdminOptions(withDecisions(command))
     .option('--json', 'print the transactions as JSON', false)
     .action((options: ReplayArguments) => {

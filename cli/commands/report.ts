@@ -16,9 +16,7 @@ export function addReport(
   program: Command,
   shell: { readonly terminal: Terminal; readonly clock: Clock },
 ): void {
-  withAdminOptions(
-    program.command('report').description('write a bug report: status, history, settings and logs'),
-  )
+  withAdminOptions(program.command('report'))
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--output <file>', 'file to create (default: binraft-report-TIME.md)')
     .action((options: ReportArguments) => {

@@ -19,7 +19,6 @@ export function addRestart(
   withAdminOptions(
     program
       .command('restart')
-      .summary('restart the MySQL servers one at a time, the primary last')
       .description(
         'restart the MySQL servers one at a time, the primary last; each node reads its node.yaml again',
       ),

@@ -57,7 +57,6 @@ export function addRestore(
     return option.conflicts(restorePoints.filter((name) => name !== option.attributeName()));
   };
   const command = withTarget(program.command('restore'))
-    .summary('restore a backup to a point in time')
     .description(
       'restore a backup to a point in time (default: its end) on a separate MySQL server',
     )

@@ -37,7 +37,7 @@ function consumerId(text: string): ConsumerId {
 }
 
 export function addSessions(program: Command, { terminal }: CommandShell): void {
-  withAdminOptions(program.command('sessions').description('list the client sessions of all nodes'))
+  withAdminOptions(program.command('sessions'))
     .option('--json', 'print the sessions as JSON', false)
     .option('--end <id>', 'end a consumer of the binlog port or of gRPC, such as n2:17', consumerId)
     .action((options: AskingArguments & { readonly json: boolean }) =>

@@ -13,7 +13,6 @@ import { wholeNumber } from './options/numbers.ts';
 export function addUp(program: Command, { terminal, clock }: CommandShell): void {
   program
     .command('up')
-    .description('run a whole cluster on this machine, on loopback ports')
     .option(
       '--nodes <number>',
       'number of nodes: 1, 3, 5 or 7 (default: as before, or 3)',
