@@ -32,6 +32,7 @@ import { ClusterMonitor } from './cluster/timeline/monitor.ts';
 import type { EventTimeline } from './cluster/timeline/timeline.ts';
 import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
+import { isWitness, ownMember } from './config/own-member.ts';
 import { directoryFormats } from './directory/data-directory.ts';
 import { dataPath } from './directory/layout.ts';
 import { adminAccess } from './identity/admin-access.ts';
@@ -47,7 +48,6 @@ import { shellProblems } from './status/own-problems.ts';
 import { packageVersion } from './version.ts';
 import { proxyAudit, statementFeed } from './wiring/audit-wiring.ts';
 import { proxyOptions } from './wiring/proxy-options.ts';
-import { isWitness, ownMember } from './wiring/raft-wiring.ts';
 import type { ShellWorld } from './world.ts';
 
 export interface ShellOptions extends RetireOptions, Pick<ClusterOptions, 'onRestart'> {

@@ -8,7 +8,7 @@ import { programPath } from '../../base/program-path.ts';
 import { passOnErrors } from '../../base/queued-output.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
-import { isWitness } from '../../node/wiring/raft-wiring.ts';
+import { isWitness } from '../../node/config/own-member.ts';
 import type { ChildMessage } from '../up/node-child.ts';
 
 /** A backup that is killed loses nothing, but its lease must then run out. */

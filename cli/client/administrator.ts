@@ -3,14 +3,11 @@ import { type ConnectionOptions, connect } from 'node:tls';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf, OperationalError } from '../../base/errors.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
+import { dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { nodesServerName } from '../../node/admin/admin-tls.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import {
-  dialOptions,
-  makeNodeCredentials,
-  type NodeCredentials,
-} from '../../node/identity/node-credentials.ts';
+import type { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { ownAddressOf } from './node-trust.ts';
 
@@ -79,7 +76,9 @@ async function credentialsFor(
 ): Promise<NodeCredentials> {
   // A backup can run for longer than a certificate is valid.
   const key = JSON.stringify([identity, Math.floor(Date.now() / rememberedMs)]);
-  const credentials = remembered.get(key) ?? (await makeNodeCredentials(identity));
+  // Most commands need no certificate, and its libraries are slow to load.
+  const certificates = await import('../../node/identity/node-credentials.ts');
+  const credentials = remembered.get(key) ?? (await certificates.makeNodeCredentials(identity));
   if (remembered.size >= rememberedMax) remembered.clear();
   remembered.set(key, credentials);
   return credentials;

@@ -25,7 +25,6 @@ export function addImport(program: Command, { terminal, clock }: CommandShell): 
   const command = withAdminOptions(
     program
       .command('import')
-      .description('import SQL files, or the schemas and accounts of a MySQL or MariaDB server')
       .argument(
         '<from>',
         'a file, a directory, - for standard input, USER@HOST:PORT or USER@/SOCKET',

@@ -13,8 +13,8 @@ import {
   reachedOf,
 } from '../../node/cluster/status/node-status.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
-import { accessOfHost } from '../../node/config/own-node.ts';
-import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import { accessOfHost } from '../../node/config/host-access.ts';
+import { ownMember } from '../../node/config/own-member.ts';
 import type { MemberFacts, MemberSelfReport, ResolvedHost } from './evaluate-members.ts';
 
 /** Long enough for the asked node to time out on ports that do not answer. */

@@ -11,8 +11,8 @@ import {
   neededFiles,
 } from '../../node/config/audit-file.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { isWitness } from '../../node/config/own-member.ts';
 import { dataPath } from '../../node/directory/layout.ts';
-import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { isWithin, sandboxFault, type Unit } from './unit-sandbox.ts';
 
 // Tries the paths that a node first uses when it writes, perhaps long after its start. A running

@@ -3,9 +3,9 @@ import { addressText } from '../../base/host.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { dialPeer } from '../../node/admin/reach-route.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
+import { ownMember } from '../../node/config/own-member.ts';
 import { adminAddressOf } from '../../node/config/own-node.ts';
 import { usualMember } from '../../node/member-book.ts';
-import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { ensureMember, type MemberShell } from '../members/change-members.ts';
 import { asTyped } from '../text/own-command.ts';
 

@@ -6,8 +6,8 @@ import type { PeerReply } from '../../node/cluster/cluster-link.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { tooOldError, versionFault } from '../../node/cluster/status/release.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { accessOfHost } from '../../node/config/host-access.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
-import { accessOfHost } from '../../node/config/own-node.ts';
 import { directoryFormats, readIdentity } from '../../node/directory/data-directory.ts';
 
 const timeoutMs = scaledDeadline(1000);

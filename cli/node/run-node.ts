@@ -20,9 +20,10 @@ import { recordingLogger } from '../../node/cluster/timeline/logged-events.ts';
 import { EventTimeline } from '../../node/cluster/timeline/timeline.ts';
 import { clusterFingerprint, configRefusal } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { accessOfHost } from '../../node/config/host-access.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { fileFaults } from '../../node/config/named-files.ts';
-import { accessOfHost } from '../../node/config/own-node.ts';
+import { isWitness } from '../../node/config/own-member.ts';
 import {
   checkDataDirectory,
   claimDataDirectory,
@@ -45,7 +46,6 @@ import type { NodeOptions } from '../../node/node-options.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { PredecessorWatch } from '../../node/predecessor-watch.ts';
 import { systemWorld } from '../../node/system-world.ts';
-import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { extraOptions } from '../../node/wiring/server-options.ts';
 import { startWitness } from '../../node/witness.ts';
 import { drainTailMs } from '../../proxy/session-drain.ts';

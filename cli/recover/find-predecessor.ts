@@ -4,10 +4,10 @@ import { FatalError } from '../../base/fatal.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
+import { isWitness } from '../../node/config/own-member.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
-import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import type { MySqlOptions } from '../restore/restore-options.ts';
 import type { SurvivingNode } from '../restore/surviving-node.ts';
 

@@ -9,9 +9,9 @@ import {
 import type { ClusterStatus } from '../../node/cluster/status/node-status.ts';
 import { reachedOf } from '../../node/cluster/status/node-status.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { ownMember } from '../../node/config/own-member.ts';
 import { adminAddressOf } from '../../node/config/own-node.ts';
 import { dataPath } from '../../node/directory/layout.ts';
-import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { ownCommand } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';

@@ -2,14 +2,10 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { ownAddress } from '../../base/host.ts';
-import type { PeerAccess } from '../admin/client/peer-request.ts';
-import { peerAccess } from '../identity/admin-access.ts';
-import { makeNodeCredentials } from '../identity/node-credentials.ts';
-import { ownMember } from '../wiring/raft-wiring.ts';
 import { validateNodeConfig } from './config.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { environment } from './environment.ts';
-import { readSecrets } from './secret-files.ts';
+import { ownMember } from './own-member.ts';
 
 /** The default directory of a host's node. */
 export const hostDirectory = '/var/lib/binraft';
@@ -43,13 +39,6 @@ export function adminAddressOf(config: NodeConfig): {
   readonly port: number;
 } {
   return { host: ownAddress(config.listen.host), port: ownMember(config).adminPort };
-}
-
-/** The credentials with which a command acts as this node. Rejects without the cluster secret. */
-export async function accessOfHost(config: NodeConfig): Promise<PeerAccess> {
-  const secrets = readSecrets(config.accounts.clusterSecretFile);
-  const credentials = await makeNodeCredentials({ ...config, ...secrets });
-  return peerAccess(config, { identity: null, credentials });
 }
 
 /** Returns the given or the default `node.yaml`. It is a usage error if there is neither. */

@@ -1,4 +1,3 @@
-import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -24,7 +23,8 @@ import { logOfMember } from '../cluster/member-logs.ts';
 import { withoutOutsiders } from '../cluster/outsiders.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { clusterFingerprint, initialMembersFingerprint } from '../config/config.ts';
-import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
+import { isWitness, ownMember } from '../config/own-member.ts';
 import { dataPath } from '../directory/layout.ts';
 import { type AdminCredentials, peerAccess } from '../identity/admin-access.ts';
 import { linkSecurity, type NodeCredentials } from '../identity/node-credentials.ts';
@@ -92,17 +92,6 @@ export function raftWiring(
     foreignPeers,
     ownReads,
   };
-}
-
-/** This node among the members that its settings name. */
-export function ownMember(config: NodeConfig): MemberConfig {
-  const self = config.members.find((member) => member.id === config.node);
-  assert(self !== undefined, 'the configuration names this node');
-  return self;
-}
-
-export function isWitness({ node, witnesses }: Pick<NodeConfig, 'node' | 'witnesses'>): boolean {
-  return witnesses.includes(node);
 }
 
 /** The members as the settings name them. */
