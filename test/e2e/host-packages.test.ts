@@ -5,14 +5,17 @@ import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageVersion } from '../../node/version.ts';
-import { type Architecture, architectures } from '../../release/architectures.ts';
+import {
+  type Architecture,
+  architectures as allArchitectures,
+} from '../../release/architectures.ts';
 import { buildRelease, type Release } from '../../release/build.ts';
 import { type PackageFormat, packageFormats, programsFor } from '../../release/host-packages.ts';
 import { nativeFiles } from '../../release/native-modules.ts';
 import { runtimeProgram } from '../../release/node-runtime.ts';
 import { run } from '../../release/programs.ts';
 import { unlockedPackages } from '../../release/versions.ts';
-import { installArmNode, packNode, serveNodes, standInLicense } from '../release/node-archives.ts';
+import { packNode, serveNodes, standInLicense } from '../release/node-archives.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
@@ -23,6 +26,10 @@ import { Workload } from '../support/workload.ts';
 // this machine. `test/deploy` installs them on hosts with systemd.
 
 const checkout = join(import.meta.dirname, '../..');
+/** Neither Debian nor conda-forge has this Node for Arm, so it must be given as a program. */
+const armNode = process.env['BINRAFT_TEST_ARM_NODE'];
+const programs = { x64: process.execPath, arm64: armNode ?? '' };
+const architectures = allArchitectures.filter(({ node }) => programs[node] !== '');
 const everything = { formats: packageFormats, architectures };
 const tools = [...programsFor(everything), 'lintian', 'rpmlint', 'readelf', 'qemu-aarch64'];
 const canRun =
@@ -33,9 +40,8 @@ let release: Release;
 describe.skipIf(!canRun)('a release', () => {
   beforeAll(async () => {
     scratch = mkdtempSync(join(tmpdir(), 'binraft-packages-'));
-    const arm = installArmNode(join(scratch, 'arm'));
     await using nodes = await serveNodes(
-      architectures.map((it) => packNode(scratch, it, it.node === 'x64' ? process.execPath : arm)),
+      architectures.map((it) => packNode(scratch, it, programs[it.node])),
     );
     release = await buildRelease(join(scratch, 'build'), everything, nodes);
     for (const each of architectures)
@@ -44,10 +50,10 @@ describe.skipIf(!canRun)('a release', () => {
 
   afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-  test('has a checksum for each of its eight files', async () => {
+  test('has a checksum for each of its files', async () => {
     const check = ['sha256sum', '--check', release.checksumFile];
     const printed = await run('env', `--chdir=${scratch}/build`, ...check);
-    expect(printed.match(/: OK$/gm)).toHaveLength(8);
+    expect(printed.match(/: OK$/gm)).toHaveLength(2 + 3 * architectures.length);
   });
 
   test('has a command that runs on a host without Node', async () => {
@@ -62,6 +68,8 @@ describe.skipIf(!canRun)('a release', () => {
     testProgram(architecture);
     testPackages(architecture);
   });
+
+  if (armNode === undefined) return;
 
   test('for arm64 is the witness of a cluster, and its vote and log carry a failover', async () => {
     const [, arm = expect.unreachable()] = architectures;
