@@ -28,7 +28,7 @@ import { Workload } from '../support/workload.ts';
 const checkout = join(import.meta.dirname, '../..');
 /** Neither Debian nor conda-forge has this Node for Arm, so it must be given as a program. */
 const armNode = process.env['BINRAFT_TEST_ARM_NODE'];
-const programs = { x64: process.execPath, arm64: armNode ?? '' };
+const programs: Record<string, string> = { x64: process.execPath, arm64: armNode ?? '' };
 const architectures = allArchitectures.filter(({ node }) => programs[node] !== '');
 const everything = { formats: packageFormats, architectures };
 const tools = [...programsFor(everything), 'lintian', 'rpmlint', 'readelf', 'qemu-aarch64'];
@@ -41,7 +41,7 @@ describe.skipIf(!canRun)('a release', () => {
   beforeAll(async () => {
     scratch = mkdtempSync(join(tmpdir(), 'binraft-packages-'));
     await using nodes = await serveNodes(
-      architectures.map((it) => packNode(scratch, it, programs[it.node])),
+      architectures.map((it) => packNode(scratch, it, programs[it.node] ?? '')),
     );
     release = await buildRelease(join(scratch, 'build'), everything, nodes);
     for (const each of architectures)

@@ -16,12 +16,6 @@ import type { RolledCluster } from './rolled-cluster.ts';
 
 const app = { appPassword: 'secret' };
 
-/** The checksums of these values depend on the row format. */
-export const sharesSql: readonly string[] = [
-  'CREATE TABLE shop.shares (id INT PRIMARY KEY, share DOUBLE, doc JSON, KEY (share))',
-  'INSERT INTO shop.shares VALUES (1, 0.1, JSON_ARRAY(1.50)), (2, 0.2, NULL)',
-];
-
 /** Sessions at every node keep their variables, and readers stay on replicas or end. */
 export async function expectMovesTo(cluster: RolledCluster, target: string): Promise<void> {
   const { nodes } = cluster;
@@ -59,7 +53,13 @@ export async function expectRowRepaired(
   { replica, asked }: { readonly replica: string; readonly asked: string },
 ): Promise<void> {
   const { nodes } = cluster;
-  const table = 'shop.shares';
+  // A second difference in the same table would be repaired by a copy of all data.
+  const table = cluster.newTable();
+  // The checksums of these values depend on the row format.
+  await cluster.run(
+    `CREATE TABLE ${table} (id INT PRIMARY KEY, share DOUBLE, doc JSON, KEY (share))`,
+    `INSERT INTO ${table} VALUES (1, 0.1, JSON_ARRAY(1.50)), (2, 0.2, NULL)`,
+  );
   await untilVerified(cluster);
   const before = await nodes.status(replica);
   const directory = nodes.directoryOf(replica);

@@ -10,7 +10,6 @@ import {
   expectPasswordChanged,
   expectRowRepaired,
   logIn,
-  sharesSql,
 } from './mixed-work.ts';
 import { RolledCluster } from './rolled-cluster.ts';
 
@@ -29,7 +28,6 @@ describe('three servers and two witnesses that the last release has created', ()
     const members = { servers: ['n1', 'n2', 'n3'], witnesses: ['n4', 'n5'] };
     cluster = await RolledCluster.prepared(basePort, members);
     await cluster.create('old');
-    await cluster.run(...sharesSql);
     await using app = await cluster.nodes.connect('n1');
     await fillLogUntil(app, async () =>
       (await cluster.healthy()).every(({ raft }) => raft.firstIndex > 1),
