@@ -1,7 +1,7 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import type { FinishReport } from '../../node/cluster/finish-upgrade.ts';
-import { type AdminAddress, answerOf, askNode } from '../client/admin-client.ts';
+import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
 
 const timeoutMs = scaledDeadline(120_000);
@@ -11,6 +11,8 @@ const timeoutMs = scaledDeadline(120_000);
  * version.
  */
 export async function runFinishUpgrade(address: AdminAddress, terminal: Terminal): Promise<void> {
+  // This refuses nodes that are too old.
+  await fetchCluster(address);
   const response = await askNode(address, '/finish-upgrade', { body: {}, timeoutMs });
   const { outcome, reason } = (await answerOf(response)) as FinishReport;
   if (outcome !== 'finished') {

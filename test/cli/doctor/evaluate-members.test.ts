@@ -70,7 +70,13 @@ test('a firewall is distinguished from a stopped node, in both directions', () =
   expect(back(all('closed'), false)).toBe('from n2: ok: this host answers');
 });
 
-test('a node of the first release reports neither ports nor clock', () => {
+test('a member that is older than 0.7.0 fails the check, because no node starts beside it', () => {
+  expect(verdicts({ said: { ...words, programVersion: '0.6.0' } })[3]).toBe(
+    'version of n2: failed: binraft 0.6.0, MySQL 9.7.4',
+  );
+});
+
+test('a member may report neither ports nor clock', () => {
   const said = { ...words, here: null, clockAheadMs: null };
   expect(verdicts({ said })).toEqual([
     'to n2: ok: all 4 ports answer',
