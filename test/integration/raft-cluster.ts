@@ -1,8 +1,10 @@
+import { hash } from 'node:crypto';
 import { type Clock, SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SeededRandom } from '../../base/random.ts';
 import { linkSecurity } from '../../node/identity/node-credentials.ts';
+import type { DiskId } from '../../raft/core/disk.ts';
 import type {
   LogStore,
   NodeId,
@@ -136,9 +138,9 @@ export class RaftCluster {
     const store = await this.#openStore(id);
     const isStateless = this.#stateless.has(id) || id === this.#witness;
     const snapshots = isStateless ? null : ((await this.#openSnapshots?.(id)) ?? null);
+    const credentials = await testCredentials(id);
     this.#seed += 1;
     const initialIds = this.#initialIds.includes(id) ? this.#initialIds : [];
-    const credentials = await testCredentials(id);
     const transport = new TcpTransport({
       self: id,
       listen: { host: '127.0.0.1', port: this.#ports.get(id) ?? 0 },
@@ -160,6 +162,8 @@ export class RaftCluster {
         ...defaultRaftTimings,
         isLeaseOn: this.#isLeaseOn,
         self: id,
+        // The transport lets no answer pass before its node has named a disk.
+        disk: { id: hash('md5', id) as DiskId, isNew: true },
         isStateless,
         initialMembers: membershipOfVoters(initialIds).incoming.map((initial) =>
           initial.id === this.#witness ? { ...initial, kind: 'witness' } : initial,

@@ -59,7 +59,12 @@ export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNo
     clock,
   });
   const node = createRaftNode({
-    config: { ...defaultRaftTimings, self, initialMembers: membershipOfVoters(voters).incoming },
+    config: {
+      ...defaultRaftTimings,
+      self,
+      disk: store.disk,
+      initialMembers: membershipOfVoters(voters).incoming,
+    },
     random: new SeededRandom(seed + 1),
     store,
     transport,
