@@ -185,7 +185,7 @@ test('settings that an administrator changes are noticed (HAZARDS H9, H10, H13)'
   expect(await admin.settingsFaults()).toEqual([]);
 
   for (const [setting, unsafe, safe] of [
-    ['sync_binlog', '0', '1'],
+    ['sync_binlog', '1000', '0'],
     ['rpl_semi_sync_source_timeout', '1000', '4294967295'],
     ['rpl_semi_sync_source_wait_no_replica', 'OFF', 'ON'],
     ['super_read_only', 'OFF', 'ON'],

@@ -61,8 +61,12 @@ test(`a node killed ${kills} times while it gets a snapshot has the state of the
     return new MemberProcess({ ...settings, snapshotBytes });
   };
   const others = [start('n1'), start('n2')];
-  let away: MemberProcess | null = null;
+  // A new cluster begins only when all its members are there.
+  const founder = start('n3');
+  let away = founder;
   try {
+    await until('the first commit', () => (founder.report?.commitIndex ?? 0) > 0);
+    await founder.kill();
     const leader = await until('a leader', () => others.find(({ report }) => report?.isReady));
     let killedInMidst = 0;
     // The test proves nothing unless a kill interrupts a snapshot (HAZARDS C11), so immediate kills
@@ -96,6 +100,6 @@ test(`a node killed ${kills} times while it gets a snapshot has the state of the
     expect(back.report?.sum).toBe(leader.report?.sum);
     expect(back.report?.firstIndex).toBe(last + 1);
   } finally {
-    await Promise.all([...others, ...(away === null ? [] : [away])].map((one) => one.kill()));
+    await Promise.all([...others, away].map((one) => one.kill()));
   }
 });
