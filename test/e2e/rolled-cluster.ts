@@ -142,15 +142,7 @@ export class RolledCluster implements AsyncDisposable {
     return eventually(async () => {
       const statuses = await Promise.all(this.ids.map((id) => this.nodes.status(id)));
       const primary = statuses.find(({ proxy }) => proxy.isGateOpen)?.node;
-      for (const { node, raft, mysql, forwardingFaults = [] } of statuses) {
-        const { incoming, outgoing } = raft.membership;
-        const areVoting = outgoing.length === 0 && incoming.every(({ kind }) => kind !== 'learner');
-        const isServing = !this.servers.includes(node) || mysql.health === 'ok';
-        if (raft.leaderId !== primary) throw new Error(`${node} follows ${raft.leaderId}`);
-        if (forwardingFaults.length > 0) throw new Error(`${node} cannot forward everywhere`);
-        if (!areVoting) throw new Error(`not all members vote at ${node}`);
-        if (!isServing) throw new Error(`${node} is ${mysql.health}: ${mysql.complaints.join()}`);
-      }
+      for (const status of statuses) this.#assertHealthy(status, primary);
       return statuses;
     }, 'all nodes are healthy');
   }
@@ -181,6 +173,17 @@ export class RolledCluster implements AsyncDisposable {
     await this.nodes[Symbol.asyncDispose]();
     this.tap[Symbol.dispose]();
     this.released[Symbol.dispose]();
+  }
+
+  #assertHealthy(status: NodeStatus, primary: string | undefined): void {
+    const { node, raft, mysql, forwardingFaults = [] } = status;
+    const { incoming, outgoing } = raft.membership;
+    const areVoting = outgoing.length === 0 && incoming.every(({ kind }) => kind !== 'learner');
+    const isServing = !this.servers.includes(node) || mysql.health === 'ok';
+    if (raft.leaderId !== primary) throw new Error(`${node} follows ${raft.leaderId}`);
+    if (forwardingFaults.length > 0) throw new Error(`${node} cannot forward everywhere`);
+    if (!areVoting) throw new Error(`not all members vote at ${node}`);
+    if (!isServing) throw new Error(`${node} is ${mysql.health}: ${mysql.complaints.join()}`);
   }
 
   #start(id: string, version: RolledVersion, launcher: readonly string[] = []): void {
