@@ -14,7 +14,7 @@ import {
   reachedOf,
 } from '../../node/cluster/status/node-status.ts';
 import { valueLines } from '../../node/cluster/status/private-values.ts';
-import { tooOldError, versionFault } from '../../node/cluster/status/release.ts';
+import { tooOldError, tooOldFault } from '../../node/cluster/status/release.ts';
 import {
   isThisMachine,
   type NodeOfThisHost,
@@ -64,7 +64,7 @@ export class AdminUnreachableError extends OperationalError {
 /** The whole cluster as the node at this admin port sees it. Also rejects with NODE_TOO_OLD. */
 export async function fetchCluster(address: AdminAddress): Promise<ClusterStatus> {
   const cluster = (await read(address, '/cluster')) as ClusterStatus;
-  const faults = reachedOf(cluster).flatMap((status) => versionFault(status) ?? []);
+  const faults = reachedOf(cluster).flatMap((status) => tooOldFault(status) ?? []);
   if (faults.length > 0) throw tooOldError(faults);
   const asked = reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
   await learnNodeFiles(address.host, asked?.files);

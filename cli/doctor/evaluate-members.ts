@@ -3,7 +3,7 @@ import type { PortAnswer } from '../../base/dial-port.ts';
 import { takersText } from '../../mysql-bridge/storage/snapshot/core/data-versions.ts';
 import { type DataSources, versionsNeeded } from '../../node/cluster/data-sources.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
-import { versionFault } from '../../node/cluster/status/release.ts';
+import { tooOldFault } from '../../node/cluster/status/release.ts';
 import { ok } from './evaluate-host.ts';
 import type { Finding } from './finding.ts';
 
@@ -188,7 +188,7 @@ export function evaluateAuditLogs(
 function checkVersions(id: string, said: MemberSelfReport, own: OwnHostFacts): Finding {
   const check = `version of ${id}`;
   const found = `binraft ${said.programVersion}, MySQL ${said.mysqlVersion ?? 'not yet'}`;
-  const fault = versionFault({ node: id, version: said.programVersion });
+  const fault = tooOldFault({ node: id, version: said.programVersion });
   if (fault !== null)
     return { check, verdict: 'failed', found, advice: `${fault}. See docs/operating/upgrade.md` };
   // A witness reports an empty MySQL version.

@@ -4,7 +4,7 @@ import { foundNoTls } from '../../base/tls-acceptor.ts';
 import { HttpClusterLink } from '../../node/admin/client/http-cluster-link.ts';
 import type { PeerReply } from '../../node/cluster/cluster-link.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
-import { tooOldError, versionFault } from '../../node/cluster/status/release.ts';
+import { tooOldError, tooOldFault } from '../../node/cluster/status/release.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { accessOfHost } from '../../node/config/host-access.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
@@ -53,6 +53,6 @@ export function peerFaults(
     }
     const isUnfinished = isFirst && reply.answer.format?.mayBeNewCluster === false;
     const unfinished = isUnfinished ? `the last upgrade of ${id} is not finished` : [];
-    return versionFault(reply.answer) ?? unfinished;
+    return tooOldFault(reply.answer) ?? unfinished;
   });
 }

@@ -18,7 +18,7 @@ import {
   reachedOf,
   type UnreachableMember,
 } from './status/node-status.ts';
-import { versionFault } from './status/release.ts';
+import { tooOldFault } from './status/release.ts';
 import type { ClusterSessions } from './status/session-report.ts';
 import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
 
@@ -176,7 +176,7 @@ export class Peers {
     const request = { kind: 'relay-status', node: member.id } as const;
     const reply = await link.send(peer, request, { timeoutMs: queryTimeoutMs });
     if (reply.kind !== 'answered' || reply.answer.status === null) return member;
-    if (versionFault(reply.answer.status) !== null) return member;
+    if (tooOldFault(reply.answer.status) !== null) return member;
     const relay = { by: peer.id, direct: member };
     return { ...this.#reached(member.id, reply.answer.status, sentMs), relay };
   }
@@ -207,7 +207,7 @@ export class Peers {
     const address = addressText(peer.host, peer.adminPort);
     if (reply.kind !== 'answered')
       return { kind: 'unreachable', id, address, reason: reply.reason };
-    const fault = kind === 'status' ? versionFault(reply.answer as NodeStatus) : null;
+    const fault = kind === 'status' ? tooOldFault(reply.answer as NodeStatus) : null;
     if (fault !== null) return { kind: 'unreachable', id, address, reason: `${fault}; upgrade it` };
     return { kind: 'reached', id, report: reply.answer as NodeAnswers[Kind] };
   }

@@ -7,7 +7,7 @@ const oldestPeerVersion = '0.7.0';
 const olderVersions = /^0\.[1-6]\./;
 
 /** Why nothing that this node reports may be used; null if its version is recent enough. */
-export function versionFault({
+export function tooOldFault({
   node,
   version,
 }: Pick<NodeStatus, 'node' | 'version'>): string | null {
